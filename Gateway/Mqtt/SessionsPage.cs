@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Mqtt;
 
 /// <summary>
-/// <c>/mqttz</c>: the stored sessions of an account, also of clients that are away or at other servers, in the order of their last changes. Like all pages
+/// <c>/mqttz</c>: the stored sessions of an account, also of clients that are away or at other servers, in the order of their keys. Like all pages
 /// that need no login, it shows names and figures, and no message.
 /// </summary>
 internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
@@ -58,7 +58,7 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         var account = query["acc"].ToString() is { Length: > 0 } name
             ? table.Find(name) ?? throw new MonitoringQueryException($"account {name} does not exist")
             : table.Global;
-        var (after, limit) = (query.GetUlong("after"), Math.Clamp(query.GetInt("limit", DefaultLimit), 1, MaxLimit));
+        var (after, limit) = (query["after"].ToString(), Math.Clamp(query.GetInt("limit", DefaultLimit), 1, MaxLimit));
         var stores = accounts.Find(account)?.Stores;
         string[] names = [.. accounts.All.Select(static one => one.Stores.Account.Name).Order(StringComparer.Ordinal)];
         if (stores is null)
@@ -66,15 +66,16 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
             return new Report(account.Name, names, [], Next: null);
         }
 
-        var (sessions, last, hasMore) = query["mqtt_client"].ToString() is { Length: > 0 } clientId
-            ? ([await stores.Sessions.ReadAsync(SessionStore.KeyOf(clientId))], 0, false)
-            : await stores.Sessions.ReadChangesAsync(Math.Min(after, long.MaxValue), limit);
+        var (sessions, hasMore) = query["mqtt_client"].ToString() is { Length: > 0 } clientId
+            ? ([await stores.Sessions.ReadAsync(SessionStore.KeyOf(clientId))], false)
+            : await stores.Sessions.ListAsync(after, limit);
         var records = sessions.Select(static session => session.Record).OfType<SessionRecord>().Where(record => !(record.End <= stores.Sessions.Now));
-        return new Report(account.Name, names, await Task.WhenAll(records.Select(record => DescribeAsync(stores, record))), hasMore ? last : null);
+        var reports = await Task.WhenAll(records.Select(record => DescribeAsync(stores, record)));
+        return new Report(account.Name, names, reports, hasMore && sessions is [.., var last] ? last.Key : null);
     }
 
     /// <summary>A page of sessions, with all accounts that use MQTT, and the <c>after</c> of the next page if there is one.</summary>
-    private sealed record Report(string Account, string[] Accounts, SessionReport[] Sessions, ulong? Next);
+    private sealed record Report(string Account, string[] Accounts, SessionReport[] Sessions, string? Next);
 
     private sealed record SessionReport(
         string ClientId, string? ServerId, string? Left, string? Expires, Filter[] Subscriptions, int Unacknowledged, ulong Waiting);

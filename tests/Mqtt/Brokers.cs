@@ -85,6 +85,7 @@ public sealed class SharedServer : MqttServer
               OTHER { jetstream: enabled, users: [ { user: other, password: o } ], imports: [ { stream { account: HOME, subject: "exported.>" } } ] }
               QUIET { jetstream: enabled, users: [ { user: quiet, password: q } ] }
               FULL { jetstream: enabled, users: [ { user: full, password: f } ] }
+              PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               BARE { users: [ { user: bare, password: b } ] }
             }
             """;

@@ -34,6 +34,87 @@ public sealed class LimitTests(SharedServer server)
     }
 
     [Fact]
+    public async Task The_filters_of_a_session_have_eight_levels_on_average()
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), 5);
+        var filters = Enumerable.Range(0, 4).Select(static number => (string.Join('/', Enumerable.Repeat($"level{number}", 64)), 0));
+        Assert.Equal([0, 0, 0, 0x97], await client.SubscribeAsync([.. filters]));
+        Assert.Equal(1, await ReadMetricAsync("mqtt.session_levels"));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task With_too_many_sessions_away_only_known_clients_and_clean_sessions_are_let_in()
+    {
+        await using var small = new MqttServer { MoreMqtt = "max_sessions: 1" };
+        var (known, clean) = (Hello.Lasting(5), new Hello(5));
+        using var first = await ConnectAsync(await small.GetPortAsync(), known);
+        await first.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => await ReadMetricAsync("bayou_mqtt_sessions_away", small) == 1);
+
+        using var refused = await ConnectAsync(small.Port, Hello.Lasting(5), code: 0x97);
+        using var passing = await ConnectAsync(small.Port, clean);
+        using var changed = await ConnectAsync(small.Port, Hello.Lasting() with { Id = clean.Id }, code: 3);
+        using var second = await ConnectAsync(small.Port, known);
+        Assert.True(second.HasSession);
+        Assert.Equal(2, await ReadMetricAsync("mqtt.max_sessions", small));
+        await (await small.GetAsync()).WaitForLogAsync("as mqtt.max_sessions allows");
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_session_that_an_operator_has_deleted_does_not_hold_a_full_log()
+    {
+        await using var small = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        using var device = await ConnectAsync(await small.GetPortAsync(), Hello.Lasting());
+        await device.SubscribeAsync("a", 1);
+        await device.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => await ReadMetricAsync("bayou_mqtt_sessions_away", small) == 1);
+        await using var nats = await small.ConnectNatsAsync();
+        await nats.CreateJetStreamContext().PurgeStreamAsync("$MQTT_sessions", new());
+
+        using var publisher = await ConnectAsync(small.Port);
+        await PublishManyAsync(publisher, "a", 11);
+
+        // Sooner than the count of all sessions, which finds it gone after a minute.
+        await Eventually.HoldsAsync(async () => (await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log")).Info.State.Messages == 0)
+            .WaitAsync(TimeSpan.FromSeconds(45));
+    }
+
+    [Fact]
+    public async Task Nothing_waits_for_a_client_that_was_sent_it_with_QoS_0()
+    {
+        var (topic, hello) = (UniqueName.Next("lowered"), Hello.Lasting());
+        using var client = await ConnectAsync(await server.GetPortAsync(), hello);
+        await client.SubscribeAsync(topic, 1);
+        await client.SubscribeAsync(topic, 0);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(topic, "stored");
+        Assert.Equal(0, (await client.ReceiveAsync()).Qos);
+        await (await server.GetAsync()).WaitForPageAsync(
+            $"/mqttz?acc=HOME&mqtt_client={hello.Id}", static page => page.GetProperty("sessions")[0].GetProperty("waiting").GetInt32() == 0);
+    }
+
+    [Fact]
+    public async Task The_pages_of_sessions_show_each_once_while_they_change()
+    {
+        var hellos = Enumerable.Range(0, 5).Select(static _ => Hello.Lasting() with { Login = ("paged", "p") }).ToList();
+        var (shown, after) = (new List<string>(), "");
+        do
+        {
+            foreach (var hello in hellos)
+            {
+                using var client = await ConnectAsync(await server.GetPortAsync(), hello);
+                await client.DisconnectAsync();
+            }
+
+            var page = await (await server.GetAsync()).GetPageAsync($"/mqttz?acc=PAGED&limit=2&after={after}");
+            shown.AddRange(page.GetProperty("sessions").EnumerateArray().Select(static session => session.GetProperty("client_id").GetString()!));
+            after = page.TryGetProperty("next", out var next) ? next.GetString() : null;
+        }
+        while (after is not null && shown.Count <= hellos.Count);
+        Assert.Equal(hellos.Select(static hello => hello.Id).Order(StringComparer.Ordinal), shown.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task Retained_messages_beyond_the_window_come_on_the_next_connection()
     {
         var (topic, hello) = (UniqueName.Next("retained"), Hello.Lasting(5));
@@ -131,10 +212,10 @@ public sealed class LimitTests(SharedServer server)
     }
 
     /// <summary>The value in the one line of the metrics that has a text.</summary>
-    private async Task<double> ReadMetricAsync(string text)
+    private async Task<double> ReadMetricAsync(string text, MqttServer? other = null)
     {
         using var http = new HttpClient();
-        var lines = (await http.GetStringAsync(new Uri((await server.GetAsync()).Monitoring, "/metrics"))).Split('\n');
+        var lines = (await http.GetStringAsync(new Uri((await (other ?? server).GetAsync()).Monitoring, "/metrics"))).Split('\n');
         return double.Parse(lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal)).Split(' ')[1]);
     }
 }

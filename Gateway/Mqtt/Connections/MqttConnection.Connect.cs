@@ -71,12 +71,20 @@ internal sealed partial class MqttConnection
         }
 
         var account = _account = await accounts.OpenAsync(Connection.Account);
+        var key = SessionStore.KeyOf(clientId);
+        if (fresh.Expiry > 0 && account.Sweeper.AwayCount >= Options.Mqtt.MaxSessions
+            && (await account.Stores.Sessions.ReadAsync(key)).Record is not { Expiry: > 0 })
+        {
+            CountLimit("mqtt.max_sessions");
+            throw new MqttException(ReasonCode.QuotaExceeded, "the account has as many sessions without their clients as mqtt.max_sessions allows");
+        }
+
         if (Connection.IsClosed)
         {
             return;
         }
 
-        (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = SessionStore.KeyOf(clientId), this, fresh, connect.IsCleanStart);
+        (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
 
         // Before there is a session to save: without its subscriptions it would lose them.

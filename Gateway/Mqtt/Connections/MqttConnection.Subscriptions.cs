@@ -108,10 +108,16 @@ internal sealed partial class MqttConnection
                 Identifier = packet.Identifier,
                 Since = reading?.Since ?? end,
             };
-            if (former is null && (all.Count >= Options.Mqtt.MaxSubscriptions || levels > LevelsPerSubscription * Options.Mqtt.MaxSubscriptions))
+            if (former is null && all.Count >= Options.Mqtt.MaxSubscriptions)
             {
                 CountLimit("mqtt.max_subscriptions");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
+            }
+
+            if (former is null && levels > LevelsPerSubscription * Options.Mqtt.MaxSubscriptions)
+            {
+                CountLimit("mqtt.session_levels");
+                return Refuse(record, ReasonCode.QuotaExceeded, "the session's filters have as many levels as mqtt.max_subscriptions allows");
             }
 
             if (Listen(record, out var subscription) is not ReasonCode.Success and var refusal)

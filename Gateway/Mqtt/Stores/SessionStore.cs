@@ -35,10 +35,18 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
 
     public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
 
-    /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions.</summary>
-    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after, int count = PageLength)
+    /// <summary>Reads a page of the sessions after a key, in the order of their keys, which no change of a session disturbs.</summary>
+    public async Task<(StoredSession[] Sessions, bool HasMore)> ListAsync(string after, int count)
     {
-        var page = await stream.ScanAsync([], after, count);
+        var page = await stream.InspectAsync(new StreamQuestion(Prefix + "*", Behind: after.Length > 0 ? Prefix + after : null, Limit: count));
+        var sessions = await Task.WhenAll(page.Subjects.Keys.Order(StringComparer.Ordinal).Select(subject => ReadAsync(subject[Prefix.Length..])));
+        return (sessions, page.FoundSubjectCount > sessions.Length);
+    }
+
+    /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions.</summary>
+    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
+    {
+        var page = await stream.ScanAsync([], after, PageLength);
         var records = page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal));
         return ([.. records.Select(Decode)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
     }

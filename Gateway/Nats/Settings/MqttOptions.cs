@@ -41,6 +41,9 @@ public sealed record MqttOptions
     /// <summary>Topic filters of one session (<c>max_subscriptions</c>). Default 1,024.</summary>
     public int MaxSubscriptions { get; init; } = 1024;
 
+    /// <summary>Sessions that are away in an account, at which no further one may outlive its connection (<c>max_sessions</c>). Default 1,000,000.</summary>
+    public int MaxSessions { get; init; } = 1_000_000;
+
     /// <summary>Longest time that a session outlives its connection (<c>max_session_expiry</c>); zero for no limit.</summary>
     public TimeSpan MaxSessionExpiry { get; init; }
 
