@@ -17,8 +17,9 @@ namespace Bayou.Gateway.JetStream.Forwarding;
 internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider time, Action<HubLine, string?> show)
 {
     /// <summary>The wait for the next ack, before and after the hub has shown that it has read the burst.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan LongestSearch = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>For so long the hub's duplicate window is trusted, which is two minutes by default.</summary>
@@ -26,9 +27,6 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
 
     private readonly AccountLine _line = new(() => (outbox.Api.Router, outbox.Api.Replies));
     private readonly HubAcks _acks = new(time);
-
-    /// <summary>Messages that a search has found at the hub, and that are still in the outbox.</summary>
-    private readonly HashSet<ulong> _found = [];
 
     /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
     private ulong _searchedTo;
@@ -61,7 +59,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             {
                 var last = waiting[storedCount - 1].Sequence;
                 await outbox.RemoveAsync(last, end);
-                _found.RemoveWhere(sequence => sequence <= last);
+                _acks.ForgetBefore(last + 1);
                 hub.Count(storedCount);
             }
 
@@ -86,7 +84,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             {
                 if (await search.HasAsync(message, end))
                 {
-                    _found.Add(message.Sequence);
+                    _acks.NoteStored(message.Sequence);
                 }
                 else if (_sentSince is not null && message.Sequence >= _lastSent)
                 {
@@ -94,7 +92,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
                 }
 
                 _searchedTo = message.Sequence;
-                if (time.GetElapsedTime(begun) >= Patience)
+                if (time.GetElapsedTime(begun) >= LongestSearch)
                 {
                     isOver = false;
                     break;
@@ -108,11 +106,9 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             problem = $"the hub does not say whether it has it: {exception.Message}";
         }
 
-        var count = waiting.TakeWhile(message => _found.Contains(message.Sequence)).Count();
+        var count = waiting.TakeWhile(message => _acks.IsStored(message.Sequence)).Count();
         return (count, count < waiting.Length ? problem : null);
     }
-
-    private bool IsStored(ulong sequence) => _acks.IsStored(sequence) || _found.Contains(sequence);
 
     /// <summary>Sends a burst, and counts its first messages that are stored. The problem is that of the next one.</summary>
     private async Task<(int StoredCount, string? Problem)> SendAsync(HubLine hub, StoredMessage[] burst, CancellationToken end)
@@ -129,7 +125,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         hub.Flush();
         for (var answered = 0; answered < sentCount;)
         {
-            if (_acks.IsAnswered(burst[answered].Sequence) || _found.Contains(burst[answered].Sequence))
+            if (_acks.IsAnswered(burst[answered].Sequence))
             {
                 answered++;
             }
@@ -139,7 +135,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             }
         }
 
-        var first = Array.FindIndex(burst, message => !IsStored(message.Sequence));
+        var first = Array.FindIndex(burst, message => !_acks.IsStored(message.Sequence));
         return first < 0 ? (burst.Length, null)
             : first == sentCount ? (first, obstacle)
             : (first, _acks.FindRefusal(burst[first].Sequence) is { } error ? $"the hub says: {error.Description}" : "no stream of the hub acknowledges it");
@@ -148,7 +144,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     private string? Send(HubLine hub, StoredMessage message)
     {
         _lastSent = Math.Max(_lastSent, message.Sequence);
-        return IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
+        return _acks.IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
         {
             Subject = message.EncodeSubject(),
             ReplyTo = _acks.Expect(message.Sequence),
@@ -160,12 +156,12 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     /// <summary>Waits for the next acks; false if none comes. On a slow line the silence may be that of messages which are still on their way.</summary>
     private async Task<bool> HearAsync(HubLine hub, CancellationToken end)
     {
-        if (await _acks.ReadAsync(Patience, end))
+        if (await _acks.ReadAsync(AckWait, end))
         {
             return true;
         }
 
         await hub.SettleAsync().WaitAsync(end);
-        return await _acks.ReadAsync(Patience, end);
+        return await _acks.ReadAsync(AckWait, end);
     }
 }

@@ -37,6 +37,13 @@ internal sealed class HubAcks(TimeProvider time)
         }
     }
 
+    /// <summary>Notes that a search has found a message at the hub.</summary>
+    public void NoteStored(ulong sequence)
+    {
+        _sent.Add(sequence);
+        _answers[sequence] = null;
+    }
+
     public bool IsAnswered(ulong sequence) => _answers.ContainsKey(sequence);
 
     public bool IsStored(ulong sequence) => _answers.TryGetValue(sequence, out var error) && error is null;

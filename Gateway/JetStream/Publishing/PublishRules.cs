@@ -21,9 +21,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     private const int MaxFileRecordBytes = 32 << 20;
 
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
-    private readonly int _maxHeaderBytes =
-        ushort.MaxValue - (config.Name.StartsWith(ForwardOptions.StreamPrefix, StringComparison.Ordinal) ? ForwardOptions.AddedBytes : 0);
-
+    private readonly int _maxHeaderBytes = ushort.MaxValue - ForwardOptions.AddedBytesOf(config.Name);
     private readonly bool _namesSenders = ChannelMetadataKeys.NamesSenders(config);
 
     public StreamConfig Config => config;

@@ -20,6 +20,12 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     private bool _hasReplacedOlder;
     private RetentionPolicy _retention;
 
+    /// <summary>The window of the next consumer that is made for <c>sourcing</c>.</summary>
+    public AckWindow Window { get; } = new();
+
+    /// <summary>Whether the origin's owner has made the consumer.</summary>
+    public bool IsPrepared => origin.Consumer.Length > 0;
+
     private string AckingName => $"{_name}_ACKS";
 
     private string KeepingName => $"{_name}_KEEP";
@@ -34,7 +40,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             throw new IOException("\"external\" names no \"api\"");
         }
 
-        if (origin.Consumer.Length > 0)
+        if (IsPrepared)
         {
             return (await PushSession.BeginAsync(api, origin.Name, await ResetPreparedAsync(end), external.Deliver, after, newest), after);
         }
@@ -73,7 +79,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
 
     /// <summary>Deletes the consumers that would last. A prepared one is its owner's.</summary>
     public Task LeaveAsync() =>
-        origin.Consumer.Length > 0 ? Task.CompletedTask : Task.WhenAll(DeleteAsync(_name), DeleteAsync(AckingName), DeleteAsync(KeepingName));
+        IsPrepared ? Task.CompletedTask : Task.WhenAll(DeleteAsync(_name), DeleteAsync(AckingName), DeleteAsync(KeepingName));
 
     /// <summary>The name that nats-server would choose, so that either server goes on with the other's consumer after a migration.</summary>
     private static string NameOf(StreamSettings stream, StreamSource origin, string? domain)
@@ -126,7 +132,14 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             owner[$"{kind}.domain"] = domain;
         }
 
-        var consumer = await api.PutConsumerAsync(origin.Name, wanted with { Direct = true, Sourcing = true, Metadata = owner }, end);
+        var sourcing = wanted with { Direct = true, Sourcing = true, Metadata = owner, MaxAckPending = Window.Size };
+        var consumer = await api.PutConsumerAsync(origin.Name, sourcing, end);
+        if (consumer.Error is not null)
+        {
+            // The origin may have become one without acks, which refuses a window.
+            Window.Reset();
+        }
+
         var config = consumer.Error is null ? RemoteApi.Read<ConsumerConfig>(consumer.Config) : null;
         _isOlder = config is null ? UnknownSourcing.Contains(consumer.Error!.ErrorCode) : !config.Sourcing;
         if (config is { Sourcing: false })

@@ -16,9 +16,9 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     /// A consumer is given up if not even that is answered for so long. The limit grows if the request for the next one times out too, because then a large
     /// message, or the messages of another copy, may be filling a slow line.
     /// </summary>
-    private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan LongestPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>The shortest time between two consumers, for each of which the other server has some work.</summary>
     private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(500);
@@ -30,7 +30,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     private PushSession? _session;
     private StreamIncarnation? _origin;
-    private TimeSpan _patience = FirstPatience;
+    private TimeSpan _timeout = FirstTimeout;
     private long? _opened;
     private long _heard;
     private long _heardCount;
@@ -49,6 +49,11 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     {
         while (true)
         {
+            if (_session is { } running && consumers.Window.IsOutgrownBy(CountsOf(running)))
+            {
+                await RewindAsync();
+            }
+
             if (_session is null)
             {
                 await PauseAsync(end);
@@ -80,6 +85,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         if (_session is { } session)
         {
             _session = null;
+            consumers.Window.Adapt(CountsOf(session));
             await session.DisposeAsync();
         }
     }
@@ -111,6 +117,9 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
             || (found <= newest && state.Messages > 0 && (found < created || UnixTime.ToNanoseconds(state.LastTime) < newest)))
         && (state.Messages == 0 || UnixTime.ToNanoseconds(state.FirstTime) >= found);
 
+    /// <summary>Only a consumer that was made from here, and that waits for flow control, has a window to choose.</summary>
+    private SessionCounts CountsOf(PushSession session) => session.AcksByFlowControl && !consumers.IsPrepared ? session.Pushed.Counts : default;
+
     private async Task PauseAsync(CancellationToken end)
     {
         if (_opened is { } opened && Spacing - api.Time.GetElapsedTime(opened) is { Ticks: > 0 } rest)
@@ -135,7 +144,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
         (_session, after) = await consumers.OpenAsync(after, since, newest, end);
         (_heard, _heardCount) = (api.Time.GetTimestamp(), 0);
-        (_patience, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _patience.Ticks, LongestPatience.Ticks)) : FirstPatience, false);
+        (_timeout, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _timeout.Ticks, LongestTimeout.Ticks)) : FirstTimeout, false);
         return after;
     }
 
@@ -190,7 +199,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         }
 
         var exists = await asked;
-        if (session.Pushed.HeardCount != _heardCount || (exists is null && silence < _patience))
+        if (session.Pushed.HeardCount != _heardCount || (exists is null && silence < _timeout))
         {
             return;
         }

@@ -15,6 +15,8 @@ internal sealed class PushSession(RemoteApi api, string stream, RemoteConsumer c
     /// <summary>Whether the origin removes the messages that are released.</summary>
     public bool Acknowledges => config.AckPolicy != AckPolicy.None;
 
+    public bool AcksByFlowControl => config.AckPolicy == AckPolicy.FlowControl;
+
     public PushedMessages Pushed => pushed;
 
     /// <summary>Whether the last ack or answer to flow control reached no subscriber; null if none was sent yet.</summary>

@@ -35,6 +35,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
     private ulong _messageCount;
     private long _bytes;
     private long _heardCount;
+    private SessionCounts _counts;
     private volatile int _stalledCount;
     private volatile bool _isOver;
 
@@ -52,6 +53,17 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
 
     /// <summary>Once it is over: the sequence behind which the origin has other messages than those that are stored; null if it has the same.</summary>
     public ulong? ReplacedAfter { get; private set; }
+
+    public SessionCounts Counts
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _counts;
+            }
+        }
+    }
 
     public void Take(LineMessage message)
     {
@@ -88,6 +100,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
                 if (first.Answer is { } answer)
                 {
                     due.Add(answer);
+                    _counts = answer.Headers.Length > 0 ? _counts with { FlowAnswers = _counts.FlowAnswers + 1 } : _counts;
                 }
             }
         }
@@ -138,6 +151,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
             ? null
             : new StoredMessage(numbers.StreamSequence, numbers.Timestamp, "", delivery.Headers, delivery.Payload).WithSubject(delivery.Subject);
         _received = Math.Max(_received, numbers.StreamSequence);
+        _counts = _counts with { Deliveries = _counts.Deliveries + 1, Repeats = _counts.Repeats + (message is null ? 1 : 0) };
         Add(message, answer);
         return true;
     }
@@ -189,8 +203,8 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
 internal sealed record PushAnswer(string Subject, (string Name, string Value)[] Headers)
 {
     /// <summary>
-    /// Whether this is an ack for a consumer that also takes answers to flow control as acks. It asks for those only after hundreds of messages, and begins
-    /// again with the first of them after each cut. So a line that never lasts that long would bring the same ones for ever.
+    /// Whether this is an ack for a consumer that takes answers to flow control as acks. Bayou takes both, and so repeats less after a cut; nats-server needs
+    /// an <see cref="AckWindow"/> for that.
     /// </summary>
     public bool IsOptional { get; init; }
 }

@@ -119,11 +119,11 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         }
 
         var (before, known) = (Router.StreamImports, Router.StreamImports.ToDictionary(static import => import.Options));
-        Router.StreamImports =
+        Router.Import(
         [
             .. wanted.Where(static options => !options.IsService)
                 .Select(options => known.GetValueOrDefault(options) ?? new StreamImport(accounts.GetOrAdd(options.Account).Router, options)),
-        ];
+        ]);
         return !before.SequenceEqual(Router.StreamImports);
     }
 

@@ -51,11 +51,10 @@ public sealed class SubjectRouter
     internal SubjectTree Tree { get; } = new();
 
     /// <summary>The streams that the account imports from other accounts.</summary>
-    internal StreamImport[] StreamImports
-    {
-        get => _streamImports;
-        set => _captures.Follow(_streamImports = value);
-    }
+    internal StreamImport[] StreamImports => _streamImports;
+
+    /// <summary>Replaces <see cref="StreamImports"/>, and subscribes the account's streams to them.</summary>
+    internal void Import(StreamImport[] imports) => _captures.Follow(_streamImports = imports);
 
     /// <summary>Subscribes a part of this server.</summary>
     /// <param name="subject">A subject or pattern.</param>

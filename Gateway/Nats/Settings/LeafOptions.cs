@@ -134,11 +134,10 @@ public sealed record ForwardOptions
     /// <summary>The largest value of <see cref="MaxInFlight"/>.</summary>
     public const int MostInFlight = 1000;
 
-    /// <summary>The beginning of the names of outboxes.</summary>
-    public const string StreamPrefix = "$FORWARD";
-
     /// <summary>Room for the headers that forwarding adds: a message that they make too large for the hub would hold up all later ones.</summary>
     public const int AddedBytes = 128;
+
+    private const string StreamPrefix = "$FORWARD";
 
     public IReadOnlyList<string> Subjects { get; init; } = [];
 
@@ -156,6 +155,9 @@ public sealed record ForwardOptions
 
     /// <summary>The name of the outbox. The sign in front keeps it apart from the streams of users, since its messages are removed.</summary>
     public string Stream => Name.Length == 0 ? StreamPrefix : $"{StreamPrefix}_{Name}";
+
+    /// <summary>The room that the messages of a stream must leave for forwarding; 0 unless it is an outbox.</summary>
+    public static int AddedBytesOf(string stream) => stream.StartsWith(StreamPrefix, StringComparison.Ordinal) ? AddedBytes : 0;
 }
 
 /// <summary>An HTTP proxy that takes <c>CONNECT</c>.</summary>

@@ -74,17 +74,23 @@ public sealed class LineTests : Sites
         await Site.SettleAsync(publisher, deaf);
     }
 
-    /// <summary>Trees of both kinds of servers. Subscriptions change, servers are killed and lines cut; then messages must arrive as a model says.</summary>
-    [Theory, InlineData(0), InlineData(1), InlineData(2)]
-    public async Task Random_trees_with_restarts_agree_with_a_model_and_leave_no_interest(int run)
+    /// <summary>
+    /// Trees of both kinds of servers, alone or in clusters. Subscriptions change, servers are killed and lines cut; then messages must arrive as a model says.
+    /// </summary>
+    [Theory, InlineData(0, 5, 1), InlineData(1, 5, 1), InlineData(2, 4, 2), InlineData(3, 3, 2)]
+    public async Task Random_trees_with_restarts_agree_with_a_model_and_leave_no_interest(int run, int nodeCount, int mostServers)
     {
-        var random = new Random((TestSeed.Value * 3) + run);
-        var sites = Add(string.Concat(Enumerable.Range(0, 5).Select(_ => "BBn"[random.Next(3)])), "tree");
-        var wires = sites.Skip(1).Select((_, index) => new Wire(sites[random.Next(index + 1)].LeafPort)).ToList();
+        var random = new Random((TestSeed.Value * 4) + run);
+        var nodes = Enumerable.Range(0, nodeCount).Select(node => Add(new string("BBn"[random.Next(3)], node % 3 == 2 ? 1 : mostServers), $"tree{node}_"))
+            .ToList();
+        var sites = nodes.SelectMany(static node => node).ToArray();
+        var lines = nodes.Skip(1).Select((node, index) => (Node: node, Hubs: nodes[random.Next(index + 1)]))
+            .SelectMany(edge => edge.Node.Select(site => (Site: site, Wire: new Wire(edge.Hubs[random.Next(edge.Hubs.Length)].LeafPort))))
+            .ToDictionary(static line => line.Site, static line => line.Wire);
+        var wires = lines.Values.ToList();
         try
         {
-            await Task.WhenAll(sites.Select((site, index) =>
-                site.StartAsync($"leafnodes {{ {site.Listen}, remotes: [ {(index == 0 ? "" : $"{{ url: {wires[index - 1].Url} }}")} ] }}")));
+            await Task.WhenAll(nodes.SelectMany(node => node.Select(site => site.StartAsync(Configure(site, node)))));
             var model = new InterestModel(await Task.WhenAll(sites.Select(static site => site.ConnectAsync())), random);
             for (var round = 0; round < 6; round++)
             {
@@ -94,6 +100,8 @@ public sealed class LineTests : Sites
                 await sites[victim].KillAsync();
                 await sites[victim].StartAsync();
                 model.Replace(victim, await sites[victim].ConnectAsync());
+                await Task.WhenAll(lines.Select(static line => Site.UntilAsync(async () =>
+                    (await line.Key.LeavesAsync()).Any(leaf => leaf.GetProperty("port").GetInt32() == line.Value.Port))));
                 model.Change();
                 await model.CheckAsync();
             }
@@ -108,6 +116,9 @@ public sealed class LineTests : Sites
         {
             wires.ForEach(static wire => wire.Dispose());
         }
+
+        string Configure(Site site, Site[] node) => (node.Length > 1 ? site.Cluster($"of{node[0].Port}", node) : "")
+            + $"leafnodes {{ {site.Listen}, no_advertise: true, remotes: [ {(lines.TryGetValue(site, out var line) ? $"{{ url: {line.Url} }}" : "")} ] }}";
     }
 
     /// <summary>One client at each server, and the subscriptions that they have.</summary>
@@ -163,6 +174,13 @@ public sealed class LineTests : Sites
         private static bool Matches(string pattern, string subject) =>
             pattern.Split('.').Zip(subject.Split('.')).All(static tokens => tokens.First == "*" || tokens.First == tokens.Second);
 
-        private Task SettleAsync() => Task.WhenAll(from one in clients from other in clients select Site.SettleAsync(one, other));
+        /// <summary>Twice, since between clusters there are two ways.</summary>
+        private async Task SettleAsync()
+        {
+            for (var round = 0; round < 2; round++)
+            {
+                await Task.WhenAll(from one in clients from other in clients select Site.SettleAsync(one, other));
+            }
+        }
     }
 }

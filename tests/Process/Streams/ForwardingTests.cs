@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using Xunit;
 using static Bayou.ProcessTests.Streams.ConfiguredServers;
 
@@ -87,6 +88,67 @@ public sealed class ForwardingTests : IAsyncDisposable
         Task UntilOpenedAsync(Func<Task> change) => Task.WhenAll(shop.WaitForNewLogAsync("forwarded to"), change());
 
         Task UntilProblemAsync(string problem) => shop.WaitForPageAsync("/leafz", page => page.ToString().Contains(problem, StringComparison.Ordinal));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task Messages_that_the_hub_has_stored_behind_a_refused_one_are_not_stored_again_after_a_restart()
+    {
+        const string Settings = "\"duplicate_window\":100000000,";
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+
+        // With the header that forwarding adds, no hub could store this one.
+        var refusal = await till.PublishAsync("SALES.a", "", $"NATS/1.0\r\nNote: {new string('x', ushort.MaxValue - 30)}\r\n\r\n");
+        Assert.Contains("header size exceeds", refusal.ToString(), StringComparison.Ordinal);
+
+        // The bursts have one, two and four messages, so the large one begins the third.
+        await SellAsync(till, 1, 3);
+        await SellAsync(till, 4, 1, padding: 500);
+        await SellAsync(till, 5, 3);
+        await centre.CreateAsync("SALES", Settings + "\"max_msg_size\":300,");
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count == 6);
+        await shop.KillAsync();
+        await centre.Connection.AskJetStreamAsync("STREAM.UPDATE.SALES", $$"""{ {{Settings}}"name":"SALES","subjects":["SALES.>"]}""");
+
+        till = await _servers.ConnectAsync(await _servers.RestartAsync(shop));
+        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 0);
+        Assert.Equal("1235674", string.Concat((await centre.ReadAsync("SALES")).Select(static message => message.Payload[0])));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task Imported_messages_are_forwarded_once_from_any_server_while_the_import_exists()
+    {
+        const string Import = "{ stream: { account: TILLS, subject: \"SALES.>\" } }";
+        const string Accounts = $$"""
+            accounts {
+              TILLS { users: [ { user: till, password: till } ], exports: [ { stream: "SALES.>" } ] }
+              SHOP { jetstream: enabled, users: [ { user: shop, password: shop } ], imports: [ {{Import}} ] }
+            }
+            """;
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await Task.WhenAll(Members("shop", 3).Select(member => StartShopAsync(UrlOf(_port), $"account: SHOP, {Forward}", $"{member}\n{Accounts}")));
+        var tills = await Task.WhenAll(shop.Select(server => _servers.ConnectAsync(server, "till")));
+        var owners = await Task.WhenAll(shop.Select(server => _servers.ConnectAsync(server, "shop")));
+        await Task.WhenAll(owners.Select(static owner => CountAsync(owner, Outbox)));
+
+        await SellAtEachAsync(first: 1);
+        await Task.WhenAll(shop.Select(static server => ReloadAsync(server, $"imports: [ {Import} ]", "imports: [ ]")));
+        Array.ForEach(tills, static till => till.Send("SALES.a", "99 not imported"));
+        await Task.WhenAll(from one in tills from other in tills select SettleAsync(one, other));
+        await Task.WhenAll(shop.Select(static server => ReloadAsync(server, "imports: [ ]", $"imports: [ {Import} ]")));
+        await SellAtEachAsync(first: 4);
+        await ExpectAsync(centre, owners[0], 6);
+
+        async Task SellAtEachAsync(int first)
+        {
+            foreach (var (place, till) in tills.Index())
+            {
+                till.Send("SALES.a", $"{first + place}");
+                await UntilAsync(() => CountAsync(centre, "SALES"), count => count >= first + place);
+            }
+        }
     }
 
     [Fact, Trait("Stage", "long")]

@@ -132,6 +132,39 @@ public sealed class LeafOriginTests : IAsyncDisposable
     [Theory]
     [InlineData(NatsServer)]
     [InlineData(BayouServer)]
+    public async Task A_work_queue_is_emptied_over_a_line_that_never_carries_a_hundred_jobs(string shopKind)
+    {
+        const int Jobs = 1500;
+        var port = FreePort.Find();
+        using var wire = new Wire(port) { BytesPerSecond = 200_000 };
+        var hub = await _servers.StartAsync(
+            BayouServer, $"leafnodes {{ listen: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{wire.Port}\", compression: off }}", "domain: centre");
+        var leaf = await _servers.StartAsync(shopKind, $"leafnodes {{ remotes: [ {{ url: {wire.Url} }} ] }}", "domain: shop");
+        var (centre, shop, random) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(leaf), new Random(TestSeed.Value));
+        await shop.CreateAsync("jobs", "\"retention\":\"workqueue\",");
+        foreach (var number in Enumerable.Range(1, Jobs))
+        {
+            shop.Send("jobs.x", $"{number} {random.GetHexString(1500)}");
+        }
+
+        await UntilAsync(shop, "jobs", static info => StateOf(info, "messages") == Jobs);
+        await centre.PutCopyAsync("S", $$""" "sources":[{"name":"jobs",{{External}} }], """);
+        for (var cuts = 0; await CountAsync(shop, "jobs") > Jobs - 300; cuts++)
+        {
+            Assert.InRange(cuts, 0, 20);
+            var carried = wire.CarriedBytes;
+            await UntilAsync(() => Task.FromResult(wire.CarriedBytes), bytes => bytes > carried + 120_000);
+            wire.Cut();
+        }
+
+        wire.BytesPerSecond = int.MaxValue;
+        await UntilAsync(() => CountAsync(shop, "jobs"), static count => count == 0);
+        Assert.Equal(Enumerable.Range(1, Jobs), (await centre.ReadAsync("S")).Select(static message => int.Parse(message.Payload.Split(' ')[0])));
+    }
+
+    [Theory]
+    [InlineData(NatsServer)]
+    [InlineData(BayouServer)]
     public async Task Consumers_and_copies_work_in_both_directions_whichever_servers_and_gateways_of_the_shop_are_connected(string centreKind)
     {
         const int Each = 20;

@@ -28,6 +28,13 @@ public sealed class LeafConfigTests
     public void WhatCannotWork_IsAnError(string text, string expected) => Assert.Contains(expected, LoadText(text).ErrorOutput, StringComparison.Ordinal);
 
     [Theory]
+    [InlineData("", "enable jetstream in the account \"SHOP\"")]
+    [InlineData("jetstream { max_file: 1000 }", "forward needs a max_bytes of at most 1000")]
+    public void OutboxThatItsAccountCannotHave_IsAnError(string account, string expected) => WhatCannotWork_IsAnError(
+        $"jetstream {{}}, accounts {{ SHOP {{ {account} }} }}, leafnodes {{ remotes: [ {{ url: 'hub.test', account: SHOP, forward {{ subjects: a }} }} ] }}",
+        expected);
+
+    [Theory]
     [InlineData("listen: '127.0.0.1:7999', leafnodes { listen: '127.0.0.2:7999' }")]
     [InlineData("leafnodes { remotes: [ { url: '' } ] }")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://:7422' } ] }")]

@@ -36,6 +36,18 @@ public sealed class RemoteStreamTests
         static long Nanoseconds(int seconds) => UnixTime.ToNanoseconds(DateTimeOffset.FromUnixTimeSeconds(seconds));
     }
 
+    [Fact]
+    public void AckWindow_ShrinksWhenASessionBringsOnlyRepeats_AndGrowsBackWhenTheLineHolds()
+    {
+        var window = new AckWindow();
+        SessionCounts[] sessions = [new(80, 0, 0), new(80, 80, 1), new(80, 80, 0), new(319, 20, 15), new(320, 0, 16), new(1280, 0, 16), new(5120, 0, 16)];
+        Assert.Equal([0, 0, 20, 20, 80, 320, 0], sessions.Select(session =>
+        {
+            window.Adapt(session);
+            return window.Size;
+        }).ToList());
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(7)]
