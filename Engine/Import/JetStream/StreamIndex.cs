@@ -60,8 +60,8 @@ internal sealed class StreamIndex
     }
 
     /// <summary>
-    /// Adds the file that nats-server 2.9 has beside a block. A purge of deleted messages leaves figures in it that contradict each other. nats-server then
-    /// believes only the first sequence, which keeps the purged messages away.
+    /// Adds the file that nats-server 2.9 has beside a block. A purge of deleted messages leaves figures in it that contradict each other. Its first
+    /// sequence and its list of deletions still hold, although nats-server drops the list at its next start.
     /// </summary>
     public void AddBlock(long number, ReadOnlySpan<byte> file)
     {
@@ -96,6 +96,7 @@ internal sealed class StreamIndex
             else if (first <= last && last < BlockRecord.TombstoneFlag)
             {
                 Blocks.TryAdd(number, new IndexedBlock(first, last, Messages: 0));
+                Deleted.Add(deleted);
             }
         }
         catch (InvalidDataException)

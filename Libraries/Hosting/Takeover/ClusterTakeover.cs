@@ -69,9 +69,9 @@ internal sealed class ClusterTakeover
                 mesh.Announce();
             }
 
-            var others = outlook.Servers.Where(server => server != _peers.Name).ToList();
+            var others = outlook.Lenders.Keys.ToList();
             var obstacle = outlook.Obstacle ?? (others.Find(server => !exchange.Reaches(server)) is { } silent ? $"for {silent} to offer its files" : null);
-            if (obstacle is null && await TryTakeOverAsync(others.ConvertAll(server => exchange.FilesOf(server, cancellation)), target, log, cancellation))
+            if (obstacle is null && await TryTakeOverAsync(outlook, exchange, target, log, cancellation))
             {
                 return;
             }
@@ -95,11 +95,12 @@ internal sealed class ClusterTakeover
 
     private static long RoomOf(ServerOptions options) => new DriveInfo(Directory.CreateDirectory(options.Streaming.Directory).FullName).AvailableFreeSpace;
 
-    private async Task<bool> TryTakeOverAsync(List<IStoreFiles> others, StagedStore target, TakeoverLog log, CancellationToken cancellation)
+    private async Task<bool> TryTakeOverAsync(TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)
     {
         try
         {
-            await new StoreTakeover(_options, log).RunAsync([_files, .. others], target, TakeoverOccasion.StartOfCluster, cancellation);
+            IStoreFiles[] servers = [_files, .. outlook.Lenders.Keys.Select(server => exchange.FilesOf(server, cancellation))];
+            await new StoreTakeover(_options, log) { LenderRoom = outlook.Lenders }.RunAsync(servers, target, TakeoverOccasion.StartOfCluster, cancellation);
             return true;
         }
         catch (TimeoutException exception)

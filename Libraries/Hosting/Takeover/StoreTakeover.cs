@@ -18,6 +18,9 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
 
+    /// <summary>The free bytes on the disks of the servers that join afterwards, by their names.</summary>
+    public IReadOnlyDictionary<string, long> LenderRoom { get; init; } = new Dictionary<string, long>(StringComparer.Ordinal);
+
     /// <summary>The keys with which the files may be encrypted.</summary>
     private string[] Secrets =>
         [.. ((string[])[options.Gateway.JetStream.EncryptionKey, options.Gateway.JetStream.PreviousKey]).Where(static key => key.Length > 0)];
@@ -97,13 +100,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         }
 
         RequireNoProblems();
-        if (target is StagedStore { FreeBytes: var free } && free < plan.NeededBytes)
-        {
-            throw new SourceException(
-                $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}, and {options.StoreLocation} has {TakeoverLog.SizeOf(free)} free. "
-                    + "The files of nats-server stay, so make room, or name a directory on another disk with -dir.");
-        }
-
+        RequireRoom(plan, target);
         await NewStore.FillAsync(target, options, writer =>
         {
             writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
@@ -184,6 +181,26 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         log.Tell($"Found {plan.Streams.Count} streams with {plan.MessageCount} messages and {TakeoverLog.SizeOf(plan.Bytes)}. "
             + $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}");
         return plan;
+    }
+
+    private void RequireRoom(TakeoverPlan plan, IImportTarget target)
+    {
+        if (target is StagedStore { FreeBytes: var free } && free < plan.NeededBytes)
+        {
+            throw new SourceException(
+                $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}, and {options.StoreLocation} has {TakeoverLog.SizeOf(free)} free. "
+                    + "The files of nats-server stay, so make room, or name a directory on another disk with -dir.");
+        }
+
+        foreach (var (lender, room) in LenderRoom)
+        {
+            if (plan.NeededBytesAt(lender) is var needed && room < needed)
+            {
+                throw new SourceException(
+                    $"Server {lender} needs about {TakeoverLog.SizeOf(needed)} for its replicas, and had {TakeoverLog.SizeOf(room)} free when it started. "
+                        + "The files of nats-server stay, so make room there, and start it and this server again.");
+            }
+        }
     }
 
     private Action<long> Progress(long total, StagedStore? target, CancellationToken cancellation)

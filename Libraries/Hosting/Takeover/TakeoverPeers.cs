@@ -82,7 +82,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             var all = words.SelectMany(static word => word.Peers).Union(names.Keys).Order(StringComparer.Ordinal).ToList();
             var givenUp = words.SelectMany(static word => word.Without).ToList();
             var needed = all.Except(givenUp).Except(givenUp.Select(ImportedSettings.IdOf)).ToList();
-            var reader = needed.MaxBy(id => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0) ?? "";
+            var reader = needed.MaxBy(RoomOf) ?? "";
             var missing = needed.Except(names.Keys).ToList();
             var present = string.Join(", ", names.Values.Order(StringComparer.Ordinal));
             var obstacle = needed.Count * 2 <= all.Count ? $"for a majority of the {all.Count} servers: takeover {{ without }} leaves only {needed.Count}"
@@ -92,7 +92,10 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
                 : words.Exists(word => word.Reader is { } other && other != reader && needed.Contains(ImportedSettings.IdOf(word.Name)))
                     ? "for the servers to find each other"
                 : null;
-            return new TakeoverOutlook(reader, obstacle, obstacle is null ? [.. needed.Select(id => names[id])] : []);
+            var lenders = needed.Where(id => obstacle is null && id != reader).ToDictionary(id => names[id], RoomOf, StringComparer.Ordinal);
+            return new TakeoverOutlook(reader, obstacle, lenders);
+
+            long RoomOf(string id) => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0;
         }
     }
 
@@ -121,8 +124,8 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
 /// <summary>How far the servers are with their takeover.</summary>
 /// <param name="Reader">The id of the server that is to take over.</param>
 /// <param name="Obstacle">What this server waits for, after the word "Waiting"; null if it is to begin.</param>
-/// <param name="Servers">Then, the names of the servers whose files it is to read.</param>
-internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyList<string> Servers);
+/// <param name="Lenders">Then, the names of the other servers whose files it is to read, each with the room on its disk.</param>
+internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyDictionary<string, long> Lenders);
 
 /// <summary>A cluster of Bayou on the same routes.</summary>
 /// <param name="Awaited">Its id; empty if it has no streams, so that any other cluster is as good.</param>

@@ -29,9 +29,12 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
 
     public long Bytes => _streams.Sum(static stream => stream.Source.Messages?.Bytes ?? 0);
 
-    /// <summary>About the room that the new store takes; a tenth is for ids and indexes.</summary>
-    public long NeededBytes => (Bytes * 11 / 10) + (MessageCount * (MessageOverheadBytes + (isEncrypting ? 2 * PayloadCipher.OverheadBytes : 0)))
-        + ((long)_streams.Count * StreamOverheadBytes) + StoreOverheadBytes;
+    /// <summary>About the room that the new store takes.</summary>
+    public long NeededBytes => _streams.Sum(NeededBytesOf) + StoreOverheadBytes;
+
+    /// <summary>About the room for the streams that a lender is sure to get. Where the others go is decided later, by the load of the servers.</summary>
+    public long NeededBytesAt(string lender) =>
+        _streams.Where(stream => stream.Home == lender || stream.Settings.Replicas > lenders.Count).Sum(NeededBytesOf) + StoreOverheadBytes;
 
     public void Add(NatsStream stream)
     {
@@ -81,6 +84,10 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
     private static string Describe(NatsStream stream) => stream.Messages is not { } messages ? "created empty, since no file has its messages"
         : $"{messages.Count} messages up to sequence {messages.LastSequence}, {TakeoverLog.SizeOf(messages.Bytes)}"
             + (stream.Server.Length > 0 ? $", from {stream.Server}" : "");
+
+    /// <summary>A tenth is for ids and indexes.</summary>
+    private long NeededBytesOf(ImportedStream stream) => StreamOverheadBytes + (stream.Source.Messages is not { } messages ? 0
+        : (messages.Bytes * 11 / 10) + (messages.Count * (MessageOverheadBytes + (isEncrypting ? 2 * PayloadCipher.OverheadBytes : 0))));
 
     private ImportedConsumer? Convert(NatsConsumer consumer, NatsStream stream, StreamSettings owner)
     {

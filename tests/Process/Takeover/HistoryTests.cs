@@ -60,6 +60,62 @@ public sealed class HistoryTests
         }
     }
 
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Messages_that_were_deleted_before_a_purge_stay_deleted()
+    {
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("S");
+            for (var i = 0; i < 10; i++)
+            {
+                await client.StoreAsync("S.a", "value");
+            }
+
+            await client.AskJetStreamAsync("STREAM.MSG.DELETE.S", """{"seq":2,"no_erase":true}""");
+            await client.AskJetStreamAsync("STREAM.MSG.DELETE.S", """{"seq":8,"no_erase":true}""");
+            await client.AskJetStreamAsync("STREAM.PURGE.S", """{"seq":5}""");
+            await nats.InterruptAsync();
+        }
+
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        var state = (await later.AskJetStreamAsync("STREAM.INFO.S", """{"deleted_details":true}""")).GetProperty("state");
+        Assert.Equal((5, 5, "[8]"), (state.Number("first_seq"), state.Number("messages"), state.GetProperty("deleted").ToString()));
+    }
+
+    /// <summary>The jobs are older than the last message of the stream that copies them, so a position by time would pass over them.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Source_that_had_no_room_gets_the_jobs_that_its_work_queue_has_kept()
+    {
+        Assert.SkipUnless(Site.KeepsJobsForSources, "Only nats-server 2.14 keeps jobs for a source; BAYOU_NATS_SERVER names one.");
+        const string Copy = ""","discard":"new","sources":[{"name":"JOBS"}]""";
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("JOBS", ""","retention":"workqueue" """);
+            await client.CreateStreamAsync("ALL", Copy + ""","max_msg_size":200""");
+            await Client.UntilAsync(async () => (await client.StateOfAsync("JOBS")).Number("consumer_count") == 1);
+            await client.StoreAsync("JOBS.a", new string('x', 300));
+            await client.StoreAsync("ALL.own", "first");
+            await client.StoreAsync("ALL.own", "second");
+            await client.AskJetStreamAsync("STREAM.PURGE.ALL", """{"keep":1}""");
+            await client.AskJetStreamAsync("STREAM.UPDATE.ALL", $$"""{"name":"ALL","subjects":["ALL.>"]{{Copy}},"max_msgs":1}""");
+            Assert.Equal(1, (await client.StateOfAsync("JOBS")).Number("messages"));
+            await nats.InterruptAsync();
+        }
+
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        await later.AskJetStreamAsync("STREAM.UPDATE.ALL", $$"""{"name":"ALL","subjects":["ALL.>"]{{Copy}} }""");
+        await Client.UntilAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") == 2);
+        await Client.UntilAsync(async () => (await later.StateOfAsync("JOBS")).Number("messages") == 0);
+    }
+
     internal static void AssertSame(List<string> ofNats, List<string> ofBayou, int seed)
     {
         // After a purge nats-server 2.9 forgets some messages that its file still has as pending.

@@ -195,7 +195,8 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
         var sequence = _random.NextInt64(state.Number("first_seq"), Math.Max(state.Number("first_seq"), state.Number("last_seq")) + 1);
         var (request, body) = _random.Next(12) switch
         {
-            0 => ("PURGE", $$"""{"seq":{{(sequence + state.Number("first_seq")) / 2}} }"""),
+            // At its start nats-server 2.9 brings back the deleted messages behind such a purge. A cluster is compared with its state before the stop.
+            0 when replicas > 1 || !Site.IsNats29 => ("PURGE", $$"""{"seq":{{(sequence + state.Number("first_seq")) / 2}} }"""),
             1 => ("PURGE", $$"""{"filter":"{{stream}}.{{_random.Next(5)}}","keep":3}"""),
             2 when stream == "JOBS" => ("PURGE", ""),
             _ => ("MSG.DELETE", $$"""{"seq":{{sequence}},"no_erase":{{(_random.Next(2) == 0 ? "true" : "false")}} }"""),

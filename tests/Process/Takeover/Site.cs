@@ -27,6 +27,8 @@ internal sealed class Site : IDisposable
 
     public static bool IsNats29 => NatsVersion < new Version(2, 10);
 
+    public static bool KeepsJobsForSources => NatsVersion >= new Version(2, 14);
+
     /// <summary>The version of nats-server: Debian's, or the one that <c>BAYOU_NATS_SERVER</c> names.</summary>
     private static Version NatsVersion => field ??= Version.Parse(Programs.RunAsync([NatsServer, "-v"]).GetAwaiter().GetResult().Split(" v")[1].Split('-')[0]);
 

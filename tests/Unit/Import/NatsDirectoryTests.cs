@@ -35,6 +35,12 @@ public sealed class NatsDirectoryTests
             .ReadSequences());
 
     [Fact]
+    public void BlockIndexThatStillCountsAPurgedDeletion_KeepsTheOthersDeleted() => Assert.Equal(
+        [3, 5],
+        new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3, 4, 5))
+            .With("msgs/1.idx", [22, 1, .. Numbers(2, 0, 3, 0, 5, 0, 2), .. new byte[8], .. Numbers(ulong.MaxValue, 1)]).ReadSequences());
+
+    [Fact]
     public void TornTail_IsNoDamageAtAnyLength() => Assert.All(Enumerable.Range(0, Stored(1, 3).Length), length =>
     {
         var files = new NatsFiles().WithStream().With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3)[..length]]);

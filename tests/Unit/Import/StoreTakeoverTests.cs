@@ -51,6 +51,22 @@ public sealed class StoreTakeoverTests : IDisposable
     }
 
     [Fact]
+    public async Task TooLittleDiskAtAnotherServer_IsSaidBeforeAnythingIsWritten()
+    {
+        var files = new NatsFiles { IndexedBytes = 10_000_000 }.WithStream(""","num_replicas":3""").With("msgs/1.blk", BlockOf(1, 1, 2, 3))
+            .WithIndex(4, (1, 3));
+        await using var target = new StagedStore(_directory.Path);
+        var takeover = new StoreTakeover(Loading.Options("jetstream {}"), new TakeoverLog(_log.Add, _log.Add))
+        {
+            LenderRoom = new Dictionary<string, long> { ["n2"] = 30_000_000, ["n3"] = 20_000_000 },
+        };
+        var refusal = await Assert.ThrowsAsync<SourceException>(
+            () => takeover.RunAsync([files], target, TakeoverOccasion.Start, TestContext.Current.CancellationToken));
+        Assert.StartsWith("Server n3 needs about 27.8 MB for its replicas, and had 20.0 MB free", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(["LOCK"], Directory.GetFileSystemEntries(_directory.Path).Select(Path.GetFileName));
+    }
+
+    [Fact]
     public void StoreOfNatsStreaming_IsNotHiddenByANewOne()
     {
         File.WriteAllBytes(_directory.File("server.dat"), []);
