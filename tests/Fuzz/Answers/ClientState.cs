@@ -14,6 +14,9 @@ internal sealed class ClientState
     /// <summary>Messages that are due again, or may be, and have not come yet.</summary>
     private readonly HashSet<string> _due = new(StringComparer.Ordinal);
 
+    /// <summary>The last request that ends a consumer's deliveries, and those deliveries, which stay if it is refused.</summary>
+    private (string Inbox, List<KeyValuePair<string, string>> Deliveries) _undo = ("", []);
+
     private int _subscriptionCount;
 
     public IReadOnlyList<string> Unacknowledged => [.. _deliveries.Values];
@@ -39,7 +42,9 @@ internal sealed class ClientState
                 _due.UnionWith(MessagesOf(consumer));
                 break;
             case [_, _, "CONSUMER", "DELETE" or "RESET", _, var consumer]:
-                MessagesOf(consumer).ForEach(message => _deliveries.Remove(message));
+                var forgotten = _deliveries.Where(delivery => MessagesOf(consumer).Contains(delivery.Key)).ToList();
+                forgotten.ForEach(delivery => _deliveries.Remove(delivery.Key));
+                _undo = (inbox, forgotten);
                 break;
             case [_, "ACK", ..] when request.Body != "+WPI":
                 _deliveries.Remove(MessageOf(request.Subject));
@@ -55,6 +60,11 @@ internal sealed class ClientState
         {
             _deliveries[MessageOf(reply)] = reply;
             _due.Remove(MessageOf(reply));
+        }
+
+        if (inbox == _undo.Inbox && (answer["body"] as JsonObject)?["error"] is not null)
+        {
+            _undo.Deliveries.ForEach(delivery => _deliveries.TryAdd(delivery.Key, delivery.Value));
         }
 
         if (_pulls.Remove(inbox, out var rest) && reply is not null && rest > 1)
