@@ -12,8 +12,11 @@ public sealed class SubscriptionState
 {
     private const int MaxSingleRemovals = 32;
 
+    /// <summary>Capacity for counts of failed deliveries that is kept however few there are.</summary>
+    private const int KeptCounts = 8192;
+
     private readonly List<MemberState> _members = [];
-    private readonly SortedDictionary<ulong, uint> _failed = [];
+    private readonly Dictionary<ulong, uint> _failed = [];
 
     public required ulong Number { get; init; }
 
@@ -42,6 +45,7 @@ public sealed class SubscriptionState
 
     /// <summary>
     /// Counts of failed deliveries for messages in <see cref="Pending"/>, if the channel's policy counts them. Messages without a failure have no entry.
+    /// They are in no order.
     /// </summary>
     public IReadOnlyDictionary<ulong, uint> Failed => _failed;
 
@@ -110,9 +114,10 @@ public sealed class SubscriptionState
             record.Pending.Add(new Log.Range { First = range.First, Last = range.Last });
         }
 
-        foreach (var (sequence, deliveries) in _failed)
+        // Sorted, since all replicas must save the same bytes.
+        foreach (var sequence in _failed.Keys.Order())
         {
-            record.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = deliveries });
+            record.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = _failed[sequence] });
         }
 
         foreach (var member in _members)
@@ -237,9 +242,18 @@ public sealed class SubscriptionState
             return;
         }
 
-        foreach (var sequence in _failed.Keys.Where(sequence => !Pending.Contains(sequence)).ToList())
+        foreach (var sequence in _failed.Keys)
         {
-            _failed.Remove(sequence);
+            if (!Pending.Contains(sequence))
+            {
+                _failed.Remove(sequence);
+            }
+        }
+
+        // A walk takes as long as the table has ever been large.
+        if (_failed.Capacity > KeptCounts && _failed.Count < _failed.Capacity / 8)
+        {
+            _failed.TrimExcess();
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Streams;
@@ -18,22 +19,8 @@ internal sealed class KeyReader(IChannelView channel, string orderBy) : IDisposa
     /// <summary>Reads messages out of their order, so that the delivery's own reader keeps its place.</summary>
     public RecordReader Messages { get; } = new(channel.OpenReader());
 
-    /// <summary>The FNV-1a hash of a message's key. Two keys with the same hash only wait for each other.</summary>
-    public ulong HashOf(in Record message)
-    {
-        if (_key is null)
-        {
-            return message.Sequence;
-        }
-
-        var hash = 14695981039346656037UL;
-        foreach (var part in _key.Find(message, channel.Subjects, channel.Encryption))
-        {
-            hash = (hash ^ part) * 1099511628211UL;
-        }
-
-        return hash;
-    }
+    /// <summary>The hash of a message's key. Two keys with the same hash only wait for each other.</summary>
+    public ulong HashOf(in Record message) => _key is null ? message.Sequence : XxHash3.HashToUInt64(_key.Find(message, channel.Subjects, channel.Encryption));
 
     /// <summary>The same by sequence; null if the message is gone.</summary>
     public ulong? FindHash(ulong sequence) => !channel.IsDeleted(sequence) && Messages.TryRead(sequence, out var message) ? HashOf(message) : null;

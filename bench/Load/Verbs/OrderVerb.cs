@@ -24,6 +24,7 @@ public sealed class OrderVerb
     private readonly Option<bool> _stuck = new("--stuck") { Description = "Give every other message to one more key, whose first is never acknowledged" };
     private readonly Option<int> _workers = new("--workers") { Description = "Messages in hand at a time", DefaultValueFactory = _ => 1000 };
     private readonly Option<double> _work = new("--work") { Description = "Milliseconds that a worker takes for a message" };
+    private readonly Option<int> _ahead = new("--ahead") { Description = "Messages that are asked for before a worker is free, as client libraries do" };
     private readonly Option<int> _rounds = new("--rounds") { Description = "Runs of each consumer", DefaultValueFactory = _ => 3 };
     private readonly Option<bool> _alone = new("--ordered-only") { Description = "Leave the ordinary consumer out, as for reading the memory" };
 
@@ -32,7 +33,7 @@ public sealed class OrderVerb
         var verb = new OrderVerb();
         var command = new Command("order", "Drain a stream with and without order by key; prints the rates and the server's memory");
         verb._options.AddTo(command, usesStan: false);
-        foreach (var option in new Option[] { verb._keys, verb._random, verb._stuck, verb._workers, verb._work, verb._rounds, verb._alone })
+        foreach (var option in new Option[] { verb._keys, verb._random, verb._stuck, verb._workers, verb._work, verb._ahead, verb._rounds, verb._alone })
         {
             command.Options.Add(option);
         }
@@ -58,7 +59,7 @@ public sealed class OrderVerb
                 {
                     requests.CreateConsumer(stream, $"c{round}", new JsonObject
                     {
-                        ["max_ack_pending"] = Math.Max(Window, 2 * parse.GetValue(_workers)),
+                        ["max_ack_pending"] = Math.Max(Window, 2 * (parse.GetValue(_workers) + parse.GetValue(_ahead))),
                         ["max_waiting"] = Math.Max(Window, parse.GetValue(_workers)),
                         ["ack_wait"] = TimeSpan.FromHours(1).Ticks * TimeSpan.NanosecondsPerTick,
                         ["metadata"] = new JsonObject { ["bayou.order_by"] = isOrdered ? "subject" : "off" },
@@ -109,10 +110,10 @@ public sealed class OrderVerb
         using var connection = Connect(parse);
         var (inbox, output, keys) = (UniqueName.Inbox(), new OutputBuffer(connection), parse.GetValue(_keys));
         var (work, finished) = ((long)(parse.GetValue(_work) * Stopwatch.Frequency / 1000), new int[keys + 1]);
-        var inHand = new Queue<(long DoneAt, int Key, byte[] Ack)>();
+        var (inHand, arrived, workers) = (new Queue<(long DoneAt, int Key, byte[] Ack)>(), new Queue<(int Key, byte[] Ack)>(), parse.GetValue(_workers));
         connection.Subscribe(inbox);
         var begun = Stopwatch.GetTimestamp();
-        for (var (left, free) = (count, parse.GetValue(_workers)); left > 0;)
+        for (var (left, free) = (count, workers + parse.GetValue(_ahead)); left > 0;)
         {
             // One request for all free workers, as client libraries make it: a server takes the requests of one connection one at a time.
             if (free > 0)
@@ -139,18 +140,29 @@ public sealed class OrderVerb
 
                 if (key < keys)
                 {
-                    inHand.Enqueue((Stopwatch.GetTimestamp() + work, key, [.. "PUB "u8, .. message.ReplyTo, .. " 4\r\n+ACK\r\n"u8]));
+                    arrived.Enqueue((key, [.. "PUB "u8, .. message.ReplyTo, .. " 4\r\n+ACK\r\n"u8]));
                 }
             }
 
+            BeginWork();
             for (var now = Stopwatch.GetTimestamp(); inHand.TryPeek(out first) && first.DoneAt <= now; (left, free) = (left - 1, free + 1))
             {
                 finished[first.Key]++;
                 output.Write(inHand.Dequeue().Ack);
             }
+
+            BeginWork();
         }
 
         output.Flush();
         return count / Stopwatch.GetElapsedTime(begun).TotalSeconds;
+
+        void BeginWork()
+        {
+            for (var now = Stopwatch.GetTimestamp(); inHand.Count < workers && arrived.TryDequeue(out var next);)
+            {
+                inHand.Enqueue((now + work, next.Key, next.Ack));
+            }
+        }
     }
 }
