@@ -39,19 +39,12 @@ public sealed partial class ImportWriter
         foreach (var (stream, group) in created.Values)
         {
             var (machine, index) = filled[group];
-            foreach (var source in stream.Settings.Sources.Where(source => GoesOnByTime(source, machine)))
+            foreach (var source in stream.Settings.Sources.Where(static source => source is { IsLocal: true, Consumer: "" }))
             {
                 if (created.TryGetValue(source.KeyBeside(stream.Settings.Name), out var copied))
                 {
-                    var log = _store.OpenLog(copied.Group);
-                    var last = filled[copied.Group].Machine.LastSequence;
-
-                    // nats-server reads a work queue or an interest stream through a consumer, which knows better than the time.
-                    var after = copied.Stream.SourceFloors?[stream.Source.Name].ToList() is [_, ..] floors ? Math.Min(floors.Min(), last)
-                        : log.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1
-                        : last;
-                    var position = new SourcePosition { Source = source.Key, Sequence = after };
-                    machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { after > 0 ? [position] : [] } } } });
+                    var floors = copied.Stream.SourceFloors?[ImportedStream.CopierKey(stream.Source.Name, source.Filters)] ?? [];
+                    Place(source, machine, floors.Cast<ulong?>().Min(), _store.OpenLog(copied.Group), filled[copied.Group].Machine.LastSequence);
                 }
             }
 
@@ -83,8 +76,25 @@ public sealed partial class ImportWriter
         }
     }
 
+    /// <summary>
+    /// Gives a source the position that its messages do not show. nats-server reads a work queue or an interest stream through a consumer, whose
+    /// <paramref name="floor"/> knows better than the time.
+    /// </summary>
+    private static void Place(StreamSource source, ChannelStateMachine machine, ulong? floor, IChannelLog origin, ulong last)
+    {
+        var after = floor is { } acknowledged ? Math.Min(acknowledged, last)
+            : !GoesOnByTime(source, machine) ? 0
+            : origin.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1
+            : last;
+        if (after >= source.StartSequence && after > Math.Max(machine.Sources.GetValueOrDefault(source.Key), machine.Sources.GetValueOrDefault(source.Name)))
+        {
+            var position = new SourcePosition { Source = source.Key, Sequence = after };
+            machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { position } } } });
+        }
+    }
+
     /// <summary>Whether no message is left that shows the position of a source, so that nats-server would go on at the stream's last time.</summary>
-    private static bool GoesOnByTime(StreamSource source, ChannelStateMachine machine) => source is { IsLocal: true, StartSequence: 0, Consumer: "" }
+    private static bool GoesOnByTime(StreamSource source, ChannelStateMachine machine) => source.StartSequence == 0
         && !machine.Sources.ContainsKey(source.Key) && !machine.Sources.ContainsKey(source.Name)
         && machine.LastTimestamp > source.StartTime && (machine.FirstSequence > 1 || source.StartTime > 0);
 

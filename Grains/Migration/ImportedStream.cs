@@ -10,8 +10,12 @@ public sealed record ImportedStream(NatsStream Source, StreamSettings Settings, 
     /// <summary>The name of the other server that had its only replica, and is to get it back; null for none.</summary>
     public string? Home { get; init; }
 
-    /// <summary>The ack floors of the consumers through which sources have read it, by the names of their streams.</summary>
+    /// <summary>The ack floors of the consumers through which sources have read it, by <see cref="CopierKey"/>.</summary>
     public ILookup<string, ulong>? SourceFloors { get; init; }
+
+    /// <summary>Names a source by the stream that has it, and by its filters.</summary>
+    public static string CopierKey(string stream, IEnumerable<string> filters) =>
+        string.Join(' ', filters.Where(static filter => filter != ">").Order(StringComparer.Ordinal).Prepend(stream));
 }
 
 /// <summary>A consumer of such a stream; without progress it begins where its settings say.</summary>

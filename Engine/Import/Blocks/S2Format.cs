@@ -64,6 +64,25 @@ public static class S2Format
         }
     }
 
+    /// <summary>The size that the content of frames says it has.</summary>
+    /// <exception cref="InvalidDataException">The frames are damaged.</exception>
+    internal static long SizeOf(ReadOnlySpan<byte> frames)
+    {
+        var size = 0L;
+        for (var reader = new FieldReader(frames); !reader.Rest.IsEmpty;)
+        {
+            var head = reader.ReadUInt32();
+            var content = new FieldReader(reader.Read(head >> 8));
+            if ((byte)head is Compressed or Uncompressed)
+            {
+                content.ReadUInt32();
+                size += ((byte)head == Compressed ? S2Block.SizeOf(content.Rest) : content.Rest.Length) is >= 0 and var length ? length : throw Damaged();
+            }
+        }
+
+        return size;
+    }
+
     /// <summary>Decompresses frames that are in memory, and returns the size of their content.</summary>
     /// <exception cref="InvalidDataException">The frames are damaged, or their content does not fit.</exception>
     internal static int Expand(ReadOnlySpan<byte> frames, Span<byte> target)

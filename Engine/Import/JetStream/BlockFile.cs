@@ -119,8 +119,10 @@ internal sealed class BlockFile
             throw new SourceException($"{DamageAt(0, $"it is compressed with algorithm {algorithm}, and only S2 is known")}.");
         }
 
-        var size = reader.ReadNumber();
-        if (size is < HighwayHash.Size or > MaxBytes || reader.Rest.Length < HighwayHash.Size)
+        // The frames are asked instead, since nats-server 2.11 writes their compressed size here.
+        reader.ReadNumber();
+        var size = reader.Rest.Length < HighwayHash.Size ? 0 : S2Format.SizeOf(reader.Rest[..^HighwayHash.Size]) + HighwayHash.Size;
+        if (size is 0 or > MaxBytes)
         {
             throw new InvalidDataException("the size of its compressed content is wrong");
         }

@@ -71,11 +71,12 @@ public static class ImportedSettings
         return settings.IsVolatile ? null : settings with { TakesOver = string.Empty };
     }
 
-    /// <summary>The stream of the same account and <paramref name="domain"/> that sources through a consumer; null for other consumers.</summary>
+    /// <summary>The stream of the same account and <paramref name="domain"/> that sources through a consumer, and its filters; null for others.</summary>
     /// <exception cref="InvalidDataException">The consumer's settings cannot be read.</exception>
-    public static string? FindCopier(NatsConsumer consumer, string account, string? domain) =>
+    public static (string Stream, IReadOnlyList<string> Filters)? FindCopier(NatsConsumer consumer, string account, string? domain) =>
         Read<ConsumerConfig>(consumer.Description) is var config && IsOfLocalCopy(config, account, domain)
-            ? config.Metadata!.GetValueOrDefault("_nats.src.stream")
+        && config.Metadata!.TryGetValue("_nats.src.stream", out var stream)
+            ? (stream, config.Filters)
             : null;
 
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>

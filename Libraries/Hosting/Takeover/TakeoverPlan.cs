@@ -66,8 +66,7 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             _streams.Add(new ImportedStream(stream, settings, consumers)
             {
                 Home = stream.Peers is [var only] ? lenders.FirstOrDefault(server => ImportedSettings.IdOf(server) == only) : null,
-                SourceFloors = stream.Consumers.ToLookup(
-                    consumer => ImportedSettings.FindCopier(consumer, stream.Account, domain) ?? "", FloorOf, StringComparer.Ordinal),
+                SourceFloors = stream.Consumers.ToLookup(CopierOf, FloorOf, StringComparer.Ordinal),
             });
             (stream.Messages is null ? log.Warn : (Action<string>)log.Tell)($"Stream {stream}: {Describe(stream)}, consumers: {consumers.Count}");
             notes.ForEach(note => log.Warn($"Stream {stream}: {note}"));
@@ -76,6 +75,9 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
         {
             refuse($"stream {stream} cannot be taken over: {exception.Message}");
         }
+
+        string CopierOf(NatsConsumer consumer) =>
+            ImportedSettings.FindCopier(consumer, stream.Account, domain) is var (name, filters) ? ImportedStream.CopierKey(name, filters) : "";
     }
 
     private static ulong FloorOf(NatsConsumer consumer) =>

@@ -116,6 +116,40 @@ public sealed class HistoryTests
         await Client.UntilAsync(async () => (await later.StateOfAsync("JOBS")).Number("messages") == 0);
     }
 
+    [Theory]
+    [InlineData("""{"name":"I","filter_subject":"I.a"},{"name":"I","filter_subject":"I.b"}""")]
+    [InlineData("""{"name":"I","opt_start_seq":1}""")]
+    [Trait("Stage", "long")]
+    public async Task Sources_of_an_interest_stream_copy_nothing_again_after_their_messages_were_purged(string sources)
+    {
+        Assert.SkipUnless(Site.KeepsJobsForSources, "Only nats-server 2.14 keeps jobs for a source; BAYOU_NATS_SERVER names one.");
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("I", ""","retention":"interest" """);
+            await client.CreateConsumerAsync("I", "slow", ""","ack_policy":"explicit" """);
+            await client.CreateStreamAsync("ALL", $""","sources":[{sources}]""");
+            foreach (var key in "baaa")
+            {
+                await client.StoreAsync($"I.{key}", "old");
+            }
+
+            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 4
+                && (await client.AskJetStreamAsync("CONSUMER.LIST.I")).GetProperty("consumers").EnumerateArray()
+                    .All(static consumer => consumer.Number("num_ack_pending") == 0));
+            await client.AskJetStreamAsync("STREAM.PURGE.ALL");
+            await nats.InterruptAsync();
+        }
+
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        await later.StoreAsync("I.a", "new");
+        await Client.UntilAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") > 0);
+        var copied = (await later.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":5}""")).GetProperty("message");
+        Assert.Equal("new"u8.ToArray(), copied.GetProperty("data").GetBytesFromBase64());
+    }
+
     internal static void AssertSame(List<string> ofNats, List<string> ofBayou, int seed)
     {
         // After a purge nats-server 2.9 forgets some messages that its file still has as pending.

@@ -199,7 +199,7 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
             0 when replicas > 1 || !Site.IsNats29 => ("PURGE", $$"""{"seq":{{(sequence + state.Number("first_seq")) / 2}} }"""),
             1 => ("PURGE", $$"""{"filter":"{{stream}}.{{_random.Next(5)}}","keep":3}"""),
             2 when stream == "JOBS" => ("PURGE", ""),
-            _ => ("MSG.DELETE", $$"""{"seq":{{sequence}},"no_erase":{{(_random.Next(2) == 0 ? "true" : "false")}} }"""),
+            _ => ("MSG.DELETE", $$"""{"seq":{{sequence}},"no_erase":{{(_random.Next(2) == 0 || Site.MishandlesErasure ? "true" : "false")}} }"""),
         };
         await client.RequestAsync($"$JS.API.STREAM.{request}.{stream}", Encoding.ASCII.GetBytes(body));
     }

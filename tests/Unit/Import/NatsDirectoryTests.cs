@@ -41,6 +41,10 @@ public sealed class NatsDirectoryTests
             .With("msgs/1.idx", [22, 1, .. Numbers(2, 0, 3, 0, 5, 0, 2), .. new byte[8], .. Numbers(ulong.MaxValue, 1)]).ReadSequences());
 
     [Fact]
+    public void CompressedBlock_IsReadWhateverSizeItNames() =>
+        Assert.Equal([1, 2, 3], new NatsFiles().WithStream().With("msgs/1.blk", Compress(BlockOf(1, 1, 2, 3), namesPackedSize: true)).ReadSequences());
+
+    [Fact]
     public void TornTail_IsNoDamageAtAnyLength() => Assert.All(Enumerable.Range(0, Stored(1, 3).Length), length =>
     {
         var files = new NatsFiles().WithStream().With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3)[..length]]);

@@ -38,12 +38,12 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
 
     public static byte[] BlockOf(int block, params ulong[] sequences) => [.. sequences.SelectMany(sequence => Stored(block, sequence))];
 
-    public static byte[] Compress(byte[] block)
+    public static byte[] Compress(byte[] block, bool namesPackedSize = false)
     {
         using var frames = new MemoryStream();
         frames.Write(S2Format.Start);
         S2Format.Write(frames, block.AsSpan(..^8));
-        return [.. "cmp"u8, 1, .. Numbers((ulong)block.Length), .. frames.ToArray(), .. block[^8..]];
+        return [.. "cmp"u8, 1, .. Numbers((ulong)(namesPackedSize ? frames.Length : block.Length)), .. frames.ToArray(), .. block[^8..]];
     }
 
     public static byte[] Sign(string name, byte[] content) => [.. content, .. BitConverter.GetBytes(new HighwayHash(name).Compute(content))];
