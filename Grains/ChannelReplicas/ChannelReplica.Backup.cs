@@ -69,7 +69,9 @@ public sealed partial class ChannelReplica
         {
             foreach (var record in batch)
             {
-                if (record.Sequence > after && batch.Timestamp >= since && !record.MessageId.IsEmpty && IsDeleted(record.Sequence))
+                // A restore brings ids back as headers. One that no header can spell is the server's own, as that of a dead letter.
+                if (record.Sequence > after && batch.Timestamp >= since && !record.MessageId.IsEmpty && !record.MessageId.ContainsAny("\r\n"u8)
+                    && IsDeleted(record.Sequence))
                 {
                     ids.Add(new GoneId(record.Sequence, batch.Timestamp, record.MessageId.ToArray()));
                     idBytes += record.MessageId.Length + (2 * sizeof(long));

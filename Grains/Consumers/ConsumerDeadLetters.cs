@@ -91,7 +91,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     {
         var subject = letter.EncodeSubject();
         if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
-            || (stream.Retention == StreamRetention.Limits && await channel.QueryStreamAsync(tail => tail.Subjects.CountOf(subject) > 0)))
+            || (stream.Retention == StreamRetention.Limits && await HasNewerAsync(subject)))
         {
             return "its original is gone, and a copy could displace or contradict newer messages of this stream";
         }
@@ -124,6 +124,14 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         { DuplicateWindow.Ticks: <= 0 } => "it has no duplicate window",
         _ => null,
     };
+
+    /// <summary>Whether the last message of a subject is any other than a letter that was sent again.</summary>
+    private async Task<bool> HasNewerAsync(byte[] subject)
+    {
+        var newest = await channel.QueryStreamAsync(tail => tail.Subjects.TryFindNewest(subject, out var sequence, out _) ? sequence : 0);
+        using var reader = new RecordReader(channel.OpenReader());
+        return newest > 0 && !(reader.TryRead(newest, out var message) && DeadLetterHeaders.IsResent(message));
+    }
 
     private string? Add(RecordBatchBuilder builder, StreamSettings target, ConsumerSettings consumer, DeadLetter letter, in Record original, string id)
     {

@@ -63,6 +63,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         }
 
         var (count, isComplete, begun) = (0, true, time.GetTimestamp());
+        var (stayingCount, firstRefusal) = (0, "");
         await foreach (var sequences in request.All ? FindAllAsync(box, request.Before) : CheckAsync(box, request.Sequences!))
         {
             foreach (var sequence in sequences)
@@ -73,8 +74,14 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
                     break;
                 }
 
-                await (request.DryRun ? Task.CompletedTask : SettleAsync(box, sequence, isDropped, keepsLetters, count));
-                count++;
+                if (!request.DryRun && await SettleAsync(box, sequence, isDropped, keepsLetters) is { } refusal)
+                {
+                    firstRefusal = stayingCount++ == 0 ? $"Dead letter {sequence} stays: {refusal}." : firstRefusal;
+                }
+                else
+                {
+                    count++;
+                }
             }
 
             if (!isComplete)
@@ -86,22 +93,26 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         var (what, who) = (ConfigChanges.Count(count, "dead letter"), $"consumer {consumer} of {stream}");
         var effect = isDropped ? $"{(request.DryRun ? "Drops" : "Dropped")} {what} of {who}."
             : $"{(request.DryRun ? "Sends" : "Sent")} {what} again to {who}, and to no other.";
+        if (stayingCount > 0 && isComplete)
+        {
+            throw new AdminRefusedException(AdminOutcome.Refused, $"{effect} {firstRefusal}{(stayingCount > 1 ? $" In all, {stayingCount} stay." : "")}");
+        }
+
         return count == 0
             ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Consumer {consumer} of {stream} has no dead letters." }
             : ConfigChanges.Done(effect + (isComplete ? "" : " More are left."));
     }
 
-    private async Task SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters, int count)
+    /// <summary>Returns why a letter stays; null if it is done. One that stays holds up no other.</summary>
+    private async Task<string?> SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters)
     {
-        if (await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped) is { } refusal)
-        {
-            throw new AdminRefusedException(AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done.");
-        }
-
-        if (!keepsLetters)
+        var refusal = await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped);
+        if (refusal is null && !keepsLetters)
         {
             await jetStream.RequestAsync("STREAM.MSG.DELETE", box.Letters, body: new JsonObject { ["seq"] = sequence, ["no_erase"] = true });
         }
+
+        return refusal;
     }
 
     /// <summary>The letters that are there at the start: one that fails again meanwhile is not sent a second time.</summary>

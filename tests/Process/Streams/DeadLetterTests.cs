@@ -1,0 +1,145 @@
+using System.Net.Http.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+using static Bayou.ProcessTests.Streams.ConfiguredServers;
+
+namespace Bayou.ProcessTests.Streams;
+
+/// <summary>Dead letters and order by key, together with backups, limits and push consumers.</summary>
+public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixture<DeadLetterTests.Server>
+{
+    private readonly string _name = UniqueName.Next("S");
+
+    private string Letters => $"{_name}_DEAD";
+
+    [Fact]
+    public async Task Work_queue_and_its_letters_are_restored_after_a_letter_was_sent_again()
+    {
+        await using var client = await BeginAsync("\"retention\":\"workqueue\",");
+        await FailAsync(client, "a", "b");
+        await client.ExpectAsync(_name, "");
+        Assert.Contains("Sent 2 dead letters", await ResendAllAsync(), StringComparison.Ordinal);
+        await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+ACK"u8);
+        await client.ExpectAsync(_name, "b");
+
+        foreach (var stream in (string[])[_name, Letters])
+        {
+            await (await client.SaveAsync(stream))();
+        }
+
+        await client.ExpectAsync(_name, "b");
+    }
+
+    [Fact]
+    public async Task Letter_that_has_to_stay_holds_up_no_other_and_neither_does_the_copy_of_one()
+    {
+        await using var client = await BeginAsync();
+        await FailAsync(client, "b", "a", "a");
+        await client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_name}");
+        await client.PublishAsync($"{_name}.b", "newer");
+
+        Assert.Matches("Sent 2 dead letters .* Dead letter 1 stays", await ResendAllAsync());
+
+        await client.ExpectAsync(_name, "newer a a");
+        await client.ExpectAsync(Letters, "b");
+    }
+
+    [Fact]
+    public async Task Refusal_is_announced_and_the_job_stays_until_its_letter_has_room()
+    {
+        await using var client = await BeginAsync("\"retention\":\"workqueue\",", "\"max_msgs\":1,\"discard\":\"new\",");
+        var advisories = client.Connection.Subscribe($"$JS.EVENT.ADVISORY.CONSUMER.DEAD_LETTER_REFUSED.{_name}.c");
+        await FailAsync(client, "a");
+        await client.PublishAsync($"{_name}.b", "b");
+        await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+TERM"u8);
+
+        Assert.Contains("maximum messages exceeded", (await advisories.NextAsync()).Text, StringComparison.Ordinal);
+        await client.ExpectAsync(_name, "b");
+        await client.Connection.AskJetStreamAsync($"STREAM.PURGE.{Letters}");
+        await client.ExpectAsync(Letters, "b");
+        await client.ExpectAsync(_name, "");
+    }
+
+    [Fact]
+    public async Task Publisher_cannot_take_the_id_of_a_letter_in_advance()
+    {
+        await using var client = await BeginAsync();
+        await FailAsync(client, "a");
+        var id = (await client.ReadAsync(Letters))[0].Headers.Split("\r\n").Single(static line => line.StartsWith("Nats-Msg-Id", StringComparison.Ordinal));
+        Assert.EndsWith(".1", id, StringComparison.Ordinal);
+        await client.PublishAsync($"{Letters}.own", "own", $"NATS/1.0\r\n{id[..^1]}2\r\n\r\n");
+
+        await FailAsync(client, "b");
+
+        await client.ExpectAsync(Letters, "a own b");
+    }
+
+    [Fact]
+    public async Task Members_of_a_queue_group_are_pushed_one_message_of_each_key_at_a_time()
+    {
+        await using var client = await StreamClient.ConnectAsync(await server.GetAsync());
+        await client.CreateAsync(_name);
+        foreach (var text in (string[])["a1", "a2", "b1", "b2", "c1"])
+        {
+            await client.PublishAsync($"{_name}.{text[0]}", text);
+        }
+
+        var inbox = UniqueName.Inbox();
+        NatsSubscription[] members = [client.Connection.Subscribe(inbox, queue: "q"), client.Connection.Subscribe(inbox, queue: "q")];
+        await client.PutConsumerAsync(_name, $$""" "deliver_subject":"{{inbox}}","deliver_group":"q","metadata":{"bayou.order_by":"subject"}, """);
+
+        var first = await TakeAsync(3);
+        Assert.Equal(["a1", "b1", "c1"], first.Select(static message => message.Text));
+        await client.Connection.RequestAsync(first[1].ReplyTo, "+ACK"u8);
+        Assert.Equal("b2", Assert.Single(await TakeAsync(1)).Text);
+        await client.Connection.RequestAsync(first[0].ReplyTo, "-NAK"u8);
+        Assert.Equal("a1", Assert.Single(await TakeAsync(1)).Text);
+
+        async Task<List<NatsMessage>> TakeAsync(int count)
+        {
+            List<NatsMessage> taken = [];
+            await UntilAsync(
+                () =>
+                {
+                    taken.AddRange(members.Select(static member => member.TakeOrNull()).OfType<NatsMessage>());
+                    return Task.FromResult(taken.Count);
+                },
+                found => found >= count);
+            return [.. taken.OrderBy(static message => message.Text, StringComparer.Ordinal)];
+        }
+    }
+
+    private async Task<StreamClient> BeginAsync(string settings = "", string letterSettings = "")
+    {
+        var client = await StreamClient.ConnectAsync(await server.GetAsync());
+        await client.CreateAsync(_name, settings);
+        await client.CreateAsync(Letters, letterSettings);
+        await client.PutConsumerAsync(_name, $$""" "metadata":{"bayou.dead_letters":"{{Letters}}"}, """);
+        return client;
+    }
+
+    /// <summary>Publishes a message for each key, terminates it, and waits for its letter.</summary>
+    private async Task FailAsync(StreamClient client, params string[] keys)
+    {
+        foreach (var key in keys)
+        {
+            var before = await CountAsync(client, Letters);
+            await client.PublishAsync($"{_name}.{key}", key);
+            await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+TERM"u8);
+            await UntilAsync(() => CountAsync(client, Letters), count => count > before);
+        }
+    }
+
+    private async Task<string> ResendAllAsync()
+    {
+        using var http = new HttpClient { BaseAddress = (await server.GetAsync()).Monitoring };
+        using var answer = await http.PostAsJsonAsync("/bayou/dead_letters/resend", new { stream = _name, consumer = "c", all = true });
+        return await answer.Content.ReadAsStringAsync();
+    }
+
+    public sealed class Server : RunningServer
+    {
+        protected override string Configuration => "jetstream {}";
+    }
+}
