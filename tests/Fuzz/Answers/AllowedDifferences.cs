@@ -42,7 +42,8 @@ internal static class AllowedDifferences
             && found.HasSent("\"deliver_subject\":\"d\"},\"subject_transforms\""), EndsScript: true),
         new("`_nats.…` in metadata", static found => found.Path.Contains(".metadata._nats.", StringComparison.Ordinal)
             && (found is { Request.Operation: "STREAM.LIST" or "CONSUMER.LIST", Theirs: null } || found.HasSent("\"priority_timeout\":-"))),
-        new("create that is repeated with another `compression`, `mirror_direct` or window of sources", static found => found.OurError.Length == 0
+        new("create that is repeated with another `compression` or `mirror_direct`, or without the window of a stream with sources", static found =>
+            found.OurError.Length == 0
             && found.TheySay("stream name already in use") && found.Answers[0]!["body"]!["config"]! is var stored
             && (found.HasSent("s2") != ((string?)stored["compression"] == "s2") || (bool)stored["mirror_direct"]! != found.HasSent("mirror_direct")
                 || (stored["sources"] is not null && stored["duplicate_window"] is not null))),
@@ -62,6 +63,8 @@ internal static class AllowedDifferences
         new("`num_pending`", static found => found.IsPendingCount && (found.Request.Operation == "publish" || found.HasMovedConsumer)),
         new("`num_pending`", static found =>
             found is { Theirs: "408 Requests Pending" or "409 Exceeded MaxWaiting", Ours: "404 No Messages", HasMovedConsumer: true }),
+        new("`num_pending`", static found => found is { Theirs: "404 No Messages", Ours: null, Steps: [.., { Request.Operation: "publish" }, _] }
+            && found.Find(".reply") is { Ours: not null }, EndsScript: true),
         new("`first_seq` after a purge by sequence, or without a message", static found => found.IsAtAny(".first_seq", ".num_deleted")
             && (found.Follows("PURGE.S {\"seq\"") || found.Ours == "0"), EndsScript: true),
         new("ack floor after a pending message was removed", static found => found.IsAtAny(".ack_floor.stream_seq", ".reset_seq") && !found.IsLower

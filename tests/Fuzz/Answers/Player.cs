@@ -29,6 +29,8 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
             allowed.ForEach(allowance => Count($"allowed ({allowance.Row})"));
             if (allowed.Exists(static allowance => allowance.EndsScript))
             {
+                // The servers are in different states now, so the other values of this answer cannot be judged.
+                Count(differences.Exists(static difference => AllowedDifferences.Find(difference) is null) ? "ended with values unjudged" : "ended early");
                 return null;
             }
 

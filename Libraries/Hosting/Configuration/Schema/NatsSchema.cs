@@ -114,7 +114,7 @@ internal static class NatsSchema
         Option.Boolean<ServerOptions>("trace", SetTrace)
             .Means("Log every protocol operation of every client.", "false").Reloads("Gateway.Trace").Reloads("Logging.Trace"),
         Option.Checked<ServerOptions>("trace_verbose", OptionType.Boolean, SetTraceVerbose)
-            .Means("The same as `trace`. The system account, which nats-server adds here, is not traced.", "false"),
+            .Means("The same as `trace`, also in a reload. The system account, which nats-server adds here, is not traced.", "false"),
         Gateway<int>("max_traced_msg_len", Option.Int32, (g, value) => g with { MaxTracedMessageBytes = Math.Max(value, 0) })
             .Means("Bytes of a payload that `trace` shows; 0 is all of them.", "0").Reloads("Gateway.MaxTracedMessageBytes"),
         Gateway<bool>("trace_headers", Option.Boolean, (g, value) => g with { TracesHeadersOnly = value })
