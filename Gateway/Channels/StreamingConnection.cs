@@ -20,6 +20,7 @@ public sealed class StreamingConnection : IOpenRequests
     private readonly Lock _gate = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
     private OwnSubscriptions? _subscriptions;
+    private StreamingConnection? _captured;
     private volatile IProtocolState? _protocol;
     private long _issued;
     private long _completed;
@@ -57,6 +58,12 @@ public sealed class StreamingConnection : IOpenRequests
 
     /// <inheritdoc cref="IReadControl.Departure"/>
     public Task? Departure => _reader?.Departure;
+
+    /// <summary>
+    /// Tracks the connection's messages that other accounts store by their imports. They hold the client back like its own, but their refusals are not its
+    /// concern. On the read loop only.
+    /// </summary>
+    public StreamingConnection Captured => _captured ??= new StreamingConnection(_reader);
 
     /// <summary>The state of a connection, created when the connection first sends something for a channel. On its read loop only.</summary>
     public static StreamingConnection Of(IPublisher publisher)
@@ -136,6 +143,7 @@ public sealed class StreamingConnection : IOpenRequests
         }
 
         _touched.Clear();
+        _captured?.SendTouched(backlog);
     }
 
     public void OnPublishesCompleted(int count)

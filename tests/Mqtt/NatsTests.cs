@@ -51,6 +51,21 @@ public sealed class NatsTests(SharedServer server)
         Assert.Equal(("kept", 1), (command.Payload, command.Qos));
     }
 
+    [Fact]
+    public async Task A_refusal_by_the_stream_of_an_importing_account_is_not_the_devices_concern()
+    {
+        await using var importer = await server.ConnectNatsAsync("other:o@");
+        var stream = await importer.CreateJetStreamContext()
+            .CreateStreamAsync(new StreamConfig(_name, [$"exported.{_name}"]) { MaxMsgs = 1, MaxMsgSize = 100, Discard = StreamConfigDiscard.New });
+        using var device = await ConnectAsync(server.Port);
+        foreach (var payload in (string[])["stored", "no room", new string('x', 200), "still connected"])
+        {
+            await device.PublishAsync($"exported/{_name}", payload);
+        }
+
+        await Eventually.HoldsAsync(async () => (await importer.CreateJetStreamContext().GetStreamAsync(stream.Info.Config.Name!)).Info.State.Messages == 1);
+    }
+
     /// <summary>v3 4.8.0-2.</summary>
     [Theory, InlineData(4), InlineData(5)]
     public async Task A_message_is_in_the_stream_that_captures_it_before_its_acknowledgement_and_has_none_if_that_refuses(int version)

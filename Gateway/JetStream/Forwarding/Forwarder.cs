@@ -51,6 +51,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             var (storedCount, problem) = isInDoubt && IsForgotten(hub) ? await SearchAsync(search, waiting, end) : (0, null);
             if (storedCount == 0 && problem is null && waiting is not [] && !(isInDoubt && IsForgotten(hub)))
             {
+                search.End();
                 (storedCount, problem) = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
                 (length, isInDoubt) = problem is null ? (Math.Min(2 * length, maxInFlight), false) : (1, true);
             }
@@ -80,8 +81,10 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
         try
         {
-            foreach (var message in waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo))
+            var doubted = waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
+            foreach (var (place, message) in doubted.Index())
             {
+                await (search.Knows(message) ? Task.CompletedTask : search.PrepareAsync(doubted.Skip(place), end));
                 if (await search.HasAsync(message, end))
                 {
                     _acks.NoteStored(message.Sequence);

@@ -11,29 +11,69 @@ namespace Bayou.Gateway.JetStream.Forwarding;
 /// </summary>
 internal sealed class HubSearch(RemoteApi api, long outbox)
 {
+    /// <summary>About the bytes of the answers that are asked for at once: three seconds at 50 kbit/s.</summary>
+    private const int MaxLookupBytes = 14_000;
+
+    private const int LookupOverheadBytes = 400;
+
     /// <summary>The sequence of the last message that was found in each stream. Later messages of the outbox follow it.</summary>
     private readonly Dictionary<string, ulong> _found = new(StringComparer.Ordinal);
 
-    private (string? Subject, string? Stream) _last;
+    /// <summary>The stream of each subject that was looked up, and its last message. They hold for as long as nothing is sent.</summary>
+    private readonly Dictionary<string, (string? Stream, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
+
+    /// <summary>Looks up the subjects of the first messages at once, as many as a slow line brings back in time.</summary>
+    /// <exception cref="IOException">The hub cannot say now.</exception>
+    public async Task PrepareAsync(IEnumerable<StoredMessage> messages, CancellationToken end)
+    {
+        var (subjects, bytes) = (new List<string>(), 0);
+        foreach (var message in messages.Where(message => !_subjects.ContainsKey(message.Subject)).DistinctBy(static message => message.Subject))
+        {
+            if ((bytes += message.Payload.Length + LookupOverheadBytes) > MaxLookupBytes && subjects.Count > 0)
+            {
+                break;
+            }
+
+            subjects.Add(message.Subject);
+        }
+
+        foreach (var (subject, found) in subjects.Zip(await Task.WhenAll(subjects.Select(subject => LookUpAsync(subject, end)))))
+        {
+            _subjects[subject] = found;
+        }
+    }
+
+    public bool Knows(StoredMessage message) => _subjects.ContainsKey(message.Subject);
+
+    /// <summary>Forgets what was looked up, because messages are sent again.</summary>
+    public void End() => _subjects.Clear();
 
     /// <summary>Whether the hub is sure to have a message; false also if it may not be asked. Call in the order of the outbox.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>
     public async Task<bool> HasAsync(StoredMessage message, CancellationToken end)
     {
-        if (await FindStreamAsync(message.Subject, end) is not { } stream)
+        await (Knows(message) ? Task.CompletedTask : PrepareAsync([message], end));
+        if (_subjects[message.Subject] is not ({ } stream, { } last))
         {
             return false;
         }
 
         var (wanted, low, high) = (ForwardedId.Of(outbox, message), _found.GetValueOrDefault(stream) + 1, ulong.MaxValue);
-        if (low > 1 && await ReadAsync(low) is { } next && next.Id == wanted)
+
+        // The subject ends before the message, or with one of another site, behind which nothing can be found.
+        if (last.Id != wanted && ForwardedId.SequenceIn(outbox, last.Id) <= message.Sequence)
+        {
+            return false;
+        }
+
+        if (low > 1 && last.Id != wanted && await ReadAsync(stream, message.Subject, low, end) is { } next && next.Id == wanted)
         {
             _found[stream] = next.Sequence;
             return true;
         }
 
-        var probe = await ReadAsync(from: null);
-        for (var from = probe?.Sequence ?? 0; probe is var (sequence, id) && sequence >= from; probe = await ReadAsync(from))
+        StoredId? probe = last;
+        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await ReadAsync(stream, message.Subject, from, end))
         {
             if (id == wanted)
             {
@@ -42,7 +82,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
             }
 
             (low, high) = ForwardedId.SequenceIn(outbox, id) > message.Sequence ? (low, from - 1) : (sequence + 1, high);
-            if (high == ulong.MaxValue || low > high)
+            if (low > high)
             {
                 break;
             }
@@ -51,21 +91,21 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
         }
 
         return false;
-
-        // The first message of the subject from a sequence on; without one, the last.
-        async Task<(ulong Sequence, string? Id)?> ReadAsync(ulong? from)
-        {
-            JsonObject request = from is null ? new() { ["last_by_subj"] = message.Subject } : new() { ["seq"] = from, ["next_by_subj"] = message.Subject };
-            return (await AskAsync<RemoteGet>($"STREAM.MSG.GET.{stream}", request, end))?.Message is { Sequence: > 0 } found
-                ? (found.Sequence, ForwardedId.Find(found.Headers))
-                : null;
-        }
     }
 
-    private async Task<string?> FindStreamAsync(string subject, CancellationToken end) => subject == _last.Subject
-        ? _last.Stream
-        : await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { Streams: [var name, ..] } ? (_last = (subject, name)).Stream
-        : null;
+    private async Task<(string? Stream, StoredId? Last)> LookUpAsync(string subject, CancellationToken end) =>
+        await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { Streams: [var stream, ..] }
+            ? (stream, await ReadAsync(stream, subject, from: null, end))
+            : default;
+
+    /// <summary>The first message of a subject from a sequence on; without one, the last.</summary>
+    private async Task<StoredId?> ReadAsync(string stream, string subject, ulong? from, CancellationToken end)
+    {
+        JsonObject request = from is null ? new() { ["last_by_subj"] = subject } : new() { ["seq"] = from, ["next_by_subj"] = subject };
+        return (await AskAsync<RemoteGet>($"STREAM.MSG.GET.{stream}", request, end))?.Message is { Sequence: > 0 } found
+            ? new StoredId(found.Sequence, ForwardedId.Find(found.Headers))
+            : null;
+    }
 
     /// <summary>Null if the request is not permitted, or is refused for good.</summary>
     private async Task<T?> AskAsync<T>(string request, JsonObject body, CancellationToken end)
@@ -82,4 +122,6 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
             return null;
         }
     }
+
+    private readonly record struct StoredId(ulong Sequence, string? Id);
 }

@@ -164,7 +164,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchQuota room)
 
     private ApiError? Send(Batch batch, IPublisher? sender, in NewRecord message, ulong number, ReadOnlySpan<byte> replyTo, bool isAwaited)
     {
-        if (!publisher.TryStore(sender, message, replyTo))
+        if (!publisher.TryStore(sender is null ? null : StreamingConnection.Of(sender), message, replyTo))
         {
             return InsufficientResources;
         }

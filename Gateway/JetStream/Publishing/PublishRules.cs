@@ -21,10 +21,24 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     private const int MaxFileRecordBytes = 32 << 20;
 
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
-    private readonly int _maxHeaderBytes = ushort.MaxValue - ForwardOptions.AddedBytesOf(config.Name);
     private readonly bool _namesSenders = ChannelMetadataKeys.NamesSenders(config);
 
     public StreamConfig Config => config;
+
+    public bool IsOutbox { get; } = ForwardOptions.IsOutbox(config.Name);
+
+    /// <summary>
+    /// Gives a message the form in which an outbox takes it; false if it has that. Only the subject that it was published on can be forwarded. The headers
+    /// that an imported message has for a stream were meant for one of its own account, and its publisher would not hear of their refusal.
+    /// </summary>
+    public static bool TryAdaptToOutbox(in PublishedMessage message, out PublishedMessage adapted)
+    {
+        var kept = message is { IsCaptured: true, Headers.IsEmpty: false }
+            ? HeaderBlock.Rewrite(message.Headers, "", "Nats-Expected-", "Nats-Batch-", "Nats-Schedule", "Nats-TTL:", "Nats-Rollup:", "Nats-Incr:")
+            : message.Headers;
+        adapted = message with { StoredSubject = default, Headers = kept.Length < message.Headers.Length ? kept : message.Headers };
+        return !message.StoredSubject.IsEmpty || adapted.Headers.Length < message.Headers.Length;
+    }
 
     /// <summary>Returns why a message is refused, or gives what is stored of it, which is valid until the next call on this thread.</summary>
     public ApiError? Prepare(in PublishedMessage message, in PublishHeaders headers, out NewRecord stored)
@@ -39,9 +53,10 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         }
 
         var block = isPlain ? message.Headers : Complete(message.Headers, headers);
-        if (headers.Features.HasFlag(PublishFeatures.Reserved) || (ReservedHeaders.IsEvent(subject) && message.Publisher is not null))
+        var isFromClient = message.Publisher is not null || message.IsCaptured;
+        if (headers.Features.HasFlag(PublishFeatures.Reserved) || (ReservedHeaders.IsEvent(subject) && isFromClient))
         {
-            block = ReservedHeaders.Disarm(block, subject, isFromClient: message.Publisher is not null);
+            block = ReservedHeaders.Disarm(block, subject, isFromClient);
         }
 
         block = HeaderBlock.HasStatus(block) ? HeaderBlock.WithoutStatus(block) : block;
@@ -74,7 +89,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject, byte[] sender) =>
         Accounting.SizeInStream(subject, message.Headers, message.Payload) + sender.Length > MaxFileRecordBytes && config.Storage != StorageType.Memory
             ? StreamStoreFailed("message too large")
-        : message.Headers.Length + sender.Length > _maxHeaderBytes ? StreamHeaderExceedsMaximum
+        : message.Headers.Length + sender.Length > ushort.MaxValue - (IsOutbox ? ForwardOptions.AddedBytes : 0) ? StreamHeaderExceedsMaximum
         : null;
 
     private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>

@@ -52,6 +52,10 @@ internal sealed class StreamPublisher(
             // Before all checks: the header is neither stored nor counted against a limit.
             OnMessage(message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) });
         }
+        else if (rules.IsOutbox && PublishRules.TryAdaptToOutbox(message, out var adapted))
+        {
+            OnMessage(adapted);
+        }
         else if (headers.Features.HasFlag(PublishFeatures.Batch))
         {
             Atomic.OnMessage(message, headers, rules);
@@ -64,7 +68,7 @@ internal sealed class StreamPublisher(
         {
             Refuse(message, refusal);
         }
-        else if (!TryStore(message.Publisher, stored, rules.Config.NoAck ? [] : message.ReplyTo))
+        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo))
         {
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
             TellUnheard(message, PublishBacklog.IsFull);
@@ -113,9 +117,9 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
-    public bool TryStore(IPublisher? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    public bool TryStore(StreamingConnection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        var connection = sender is not null ? StreamingConnection.Of(sender) : ReservedHeaders.IsEvent(message.Subject) ? _events : _server;
+        var connection = sender ?? (ReservedHeaders.IsEvent(message.Subject) ? _events : _server);
         var channel = Open();
         connection.OnPublishIssued(message.Cost);
         if (channel.TryAdd(connection, message, ackInbox))
@@ -155,7 +159,7 @@ internal sealed class StreamPublisher(
     /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>
     public void Refuse(in PublishedMessage message, ApiError error)
     {
-        (message.Publisher is { } sender ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
+        ConnectionOf(message)?.NoteRefusal();
         if (_rules.Config.NoAck || message.ReplyTo.IsEmpty)
         {
             backlog.CountRefused(_channel, 1, error.Description);
@@ -173,6 +177,11 @@ internal sealed class StreamPublisher(
             replies.Send(replyTo, replyTo: [], payload);
         }
     }
+
+    /// <summary>The connection that a message counts for; null for the server's own.</summary>
+    private static StreamingConnection? ConnectionOf(in PublishedMessage message) => message.Publisher is not { } sender ? null
+        : message.IsCaptured ? StreamingConnection.Of(sender).Captured
+        : StreamingConnection.Of(sender);
 
     private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll, SenderPolicy? senders) =>
         new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll, senders);

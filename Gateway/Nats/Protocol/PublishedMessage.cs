@@ -11,6 +11,9 @@ public readonly ref struct PublishedMessage
     /// <summary>Whether the message came from another account through a service import; no stream import carries it further.</summary>
     internal bool IsImported { get; init; }
 
+    /// <summary>Whether a stream of another account takes it from a stream import. Its publisher does not know of that stream.</summary>
+    public bool IsCaptured { get; init; }
+
     /// <summary>Whether it came from an account that does not share the details of its clients with this one.</summary>
     internal bool IsAnonymous { get; init; }
 

@@ -72,12 +72,15 @@ internal sealed class ImportCaptures
 
     private sealed class Capture(StreamImport import, IInternalSubscriber stream) : IInternalSubscriber
     {
+        public bool IsReceiver => stream.IsReceiver;
+
         public void OnMessage(in PublishedMessage message)
         {
             if (!message.IsImported && import.TryBring(message.Subject, out var subject))
             {
-                // An ack would go to the importing account, on a subject that a stranger has chosen.
-                stream.OnMessage(message.As(subject) with { ReplyTo = default, IsImported = true, IsAnonymous = true });
+                // The exporter chooses the subject for an ack, and the one that a consumer's delivery shows. Neither may count in the importing account.
+                stream.OnMessage(
+                    message.As(subject) with { ReplyTo = default, StoredSubject = default, IsImported = true, IsCaptured = true, IsAnonymous = true });
             }
         }
 

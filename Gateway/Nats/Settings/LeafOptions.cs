@@ -156,8 +156,7 @@ public sealed record ForwardOptions
     /// <summary>The name of the outbox. The sign in front keeps it apart from the streams of users, since its messages are removed.</summary>
     public string Stream => Name.Length == 0 ? StreamPrefix : $"{StreamPrefix}_{Name}";
 
-    /// <summary>The room that the messages of a stream must leave for forwarding; 0 unless it is an outbox.</summary>
-    public static int AddedBytesOf(string stream) => stream.StartsWith(StreamPrefix, StringComparison.Ordinal) ? AddedBytes : 0;
+    public static bool IsOutbox(string stream) => stream.StartsWith(StreamPrefix, StringComparison.Ordinal);
 }
 
 /// <summary>An HTTP proxy that takes <c>CONNECT</c>.</summary>

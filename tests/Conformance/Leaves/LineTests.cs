@@ -100,8 +100,11 @@ public sealed class LineTests : Sites
                 await sites[victim].KillAsync();
                 await sites[victim].StartAsync();
                 model.Replace(victim, await sites[victim].ConnectAsync());
-                await Task.WhenAll(lines.Select(static line => Site.UntilAsync(async () =>
-                    (await line.Key.LeavesAsync()).Any(leaf => leaf.GetProperty("port").GetInt32() == line.Value.Port))));
+
+                // A leaf may come back to an address that its hub has told it.
+                await Task.WhenAll(lines.Select(line => Site.UntilAsync(async () => (await line.Key.LeavesAsync())
+                    .Select(static leaf => leaf.GetProperty("port").GetInt32())
+                    .Intersect([line.Value.Port, .. sites.Select(static site => site.LeafPort)]).Any())));
                 model.Change();
                 await model.CheckAsync();
             }

@@ -139,13 +139,20 @@ public sealed class ForwardingTests : IAsyncDisposable
         await Task.WhenAll(from one in tills from other in tills select SettleAsync(one, other));
         await Task.WhenAll(shop.Select(static server => ReloadAsync(server, "imports: [ ]", $"imports: [ {Import} ]")));
         await SellAtEachAsync(first: 4);
-        await ExpectAsync(centre, owners[0], 6);
+
+        // A consumer's delivery shows the subject of its own stream, which is not forwarded.
+        await RepeatAsync(owners[0], "$JS.API.STREAM.CREATE.OWN", """{"name":"OWN","subjects":["OWN.>"]}""");
+        await owners[0].PublishAsync("OWN.a", "7");
+        owners[0].Connection.Subscribe("SALES.pushed");
+        await owners[0].PutConsumerAsync("OWN", "\"deliver_subject\":\"SALES.pushed\",", acks: "none");
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count >= 7);
+        await ExpectAsync(centre, owners[0], 7);
 
         async Task SellAtEachAsync(int first)
         {
             foreach (var (place, till) in tills.Index())
             {
-                till.Send("SALES.a", $"{first + place}");
+                till.Send("SALES.a", $"{first + place}", "NATS/1.0\r\nNats-Expected-Stream: THEIRS\r\nNats-TTL: 1h\r\nNats-Rollup: sub\r\n\r\n");
                 await UntilAsync(() => CountAsync(centre, "SALES"), count => count >= first + place);
             }
         }
@@ -224,6 +231,11 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, till, 100);
         Assert.Equal(100, TakeAll(worker).Count);
         await shop.WaitForPageAsync("/leafz", static page => page.GetProperty("leafs")[0].GetProperty("forwarded_msgs").GetInt32() == 100);
+
+        using var http = new HttpClient();
+        var metrics = await http.GetStringAsync(new Uri(shop.Monitoring, "/metrics"), TestContext.Current.CancellationToken);
+        Assert.Matches(@"\nbayou_gateway_leaves(\{.*\})? 1\b", metrics);
+        Assert.Matches(@"\nbayou_gateway_leaves_forwarded_total(\{.*\})? 100\b", metrics);
 
         // The hub's own message does not come here, from where it would go back.
         await centre.PublishAsync("SALES.centre", "of the hub");

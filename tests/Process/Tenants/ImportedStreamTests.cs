@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -38,5 +39,32 @@ public sealed class ImportedStreamTests
         var stored = Encoding.UTF8.GetString((await inbox.NextAsync()).Payload);
         Assert.Contains(Convert.ToBase64String("value"u8), stored, StringComparison.Ordinal);
         Assert.DoesNotContain("hdrs", stored, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Exporter_chooses_no_subject_in_the_importers_stream_and_its_advisories_are_marked()
+    {
+        await using var servers = new ConfiguredServers();
+        var server = await servers.StartAsync(ConfiguredServers.BayouServer, """
+            accounts {
+              FAR { jetstream: enabled, users: [ { user: far, password: far } ], exports: [ { stream: "NEAR.feed" }, { stream: "$JS.EVENT.>" } ] }
+              NEAR {
+                jetstream: enabled, users: [ { user: near, password: near } ]
+                imports: [ { stream: { account: FAR, subject: "NEAR.feed" } }, { stream: { account: FAR, subject: "$JS.EVENT.ADVISORY.CONSUMER.CREATED.>" } } ]
+              }
+            }
+            """);
+        var (far, near) = (await servers.ConnectAsync(server, "far"), await servers.ConnectAsync(server, "near"));
+        await near.CreateAsync("NEAR", "\"max_msgs_per_subject\":1,");
+        await near.PutCopyAsync("EVENTS", "\"subjects\":[\"$JS.EVENT.ADVISORY.CONSUMER.CREATED.>\"],");
+        await near.PublishAsync("NEAR.price", "mine");
+        await far.PutCopyAsync("FAR", "\"subjects\":[\"NEAR.price\"],");
+        await far.PublishAsync("NEAR.price", "theirs");
+
+        await far.PutConsumerAsync("FAR", "\"deliver_subject\":\"NEAR.feed\",", acks: "none");
+
+        await near.ExpectAsync("NEAR", "mine theirs");
+        var events = await ConfiguredServers.UntilAsync(() => near.ReadAsync("EVENTS"), static stored => stored.Count > 0);
+        Assert.Contains("Bayou-Published-By: client", events[0].Headers, StringComparison.Ordinal);
     }
 }

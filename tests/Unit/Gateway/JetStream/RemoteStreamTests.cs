@@ -68,6 +68,20 @@ public sealed class RemoteStreamTests
     }
 
     [Fact]
+    public async Task ForwardedMessagesThatTheHubLacks_CostTwoRequestsForTheirSubject()
+    {
+        var hub = new Hub([(1, ForwardedId.Add(Outbox, Message(1)))]);
+        await using var api = new RemoteApi(hub, "API", "_INBOX", new FakeTimeProvider());
+        var search = new HubSearch(api, Outbox);
+        for (var sequence = 2UL; sequence < 300; sequence++)
+        {
+            Assert.False(await search.HasAsync(Message(sequence), TestContext.Current.CancellationToken));
+        }
+
+        Assert.Equal(2, hub.RequestCount);
+    }
+
+    [Fact]
     public void ForwardedMessage_KeepsItsOwnId_AndLosesItsExpectations()
     {
         var headers = "NATS/1.0\r\nNats-Msg-Id: own\r\nBayou-Forwarded: abc.1.9\r\nNats-Expected-Last-Sequence: 4\r\n\r\n"u8.ToArray();
@@ -83,6 +97,8 @@ public sealed class RemoteStreamTests
     {
         private Action<LineMessage>? _handler;
 
+        public int RequestCount { get; private set; }
+
         public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler)
         {
             _handler = handler;
@@ -91,6 +107,7 @@ public sealed class RemoteStreamTests
 
         public Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers)
         {
+            RequestCount++;
             var found = JsonElement.Parse(payload).TryGetProperty("seq", out var from)
                 ? Array.Find(messages, message => message.Sequence >= from.GetUInt64())
                 : messages[^1];
