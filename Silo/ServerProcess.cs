@@ -187,11 +187,11 @@ internal static class ServerProcess
         server.Services.FlushLogs();
         try
         {
-            await server.StopAsync();
+            await server.StopAsync().WaitAsync(StopLimit);
         }
-        catch (Exception exception) when (exception.GetBaseException() is InvalidOperationException)
+        catch (Exception exception) when (exception.GetBaseException() is InvalidOperationException or TimeoutException)
         {
-            // Orleans refuses to stop a silo that was still starting. No client has used it yet, so nothing is lost.
+            // Orleans refuses to stop a silo that was still starting, and waits for a quorum with one that has started. All that was acknowledged is on disk.
         }
 
         return Exit(server, exitCode);
