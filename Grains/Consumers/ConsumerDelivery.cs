@@ -206,9 +206,16 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
     /// <exception cref="ReplicaUnavailableException">The consumer has moved to another silo, or was deleted.</exception>
-    public Task<bool> PullAsync(PullOrder order) => Executor.RunAsync(() =>
+    public Task<bool> PullAsync(PullOrder order) => Executor.RunAsync(async () =>
     {
         RequireRunning();
+        if (!order.HasToWait && _receivers.Count > 0 && !Channel.HoldsLease)
+        {
+            // Whether it may wait behind the others depends on the messages that are left, which only a sure leader knows.
+            await Channel.ConfirmLeadingAsync();
+            RequireRunning();
+        }
+
         KeepInUse();
         _receivers.Add(order, order.HasToWait ? null : CountAvailable(), Now);
         if (_isClosed)
@@ -217,7 +224,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         }
 
         Pump();
-        return Task.FromResult(true);
+        return true;
     });
 
     /// <summary>Applies acks; if <paramref name="isConfirmed"/>, completes only when they are in the log. False if the consumer takes no acks.</summary>

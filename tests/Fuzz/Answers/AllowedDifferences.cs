@@ -98,6 +98,8 @@ internal static class AllowedDifferences
             && found.Steps.Any(static step => step.Request.Operation == "CONSUMER.MSG.NEXT"
                 && step.Request.Body.Contains("max_bytes", StringComparison.Ordinal))
             && found.IsAt(".num_redelivered") && found.IsLower && !found.IsSame(".num_pending"), EndsScript: true),
+        new("redelivery that does not fit a pull", static found => found.IsAt(".num_redelivered") && found.IsLower && found.Follows("-NAK")
+            && found.Steps.Any(static step => step.Answers.Any(static answer => (string?)answer!["status"] == "409 Message Size Exceeds MaxBytes"))),
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
@@ -106,8 +108,8 @@ internal static class AllowedDifferences
             && found.Follows("last_per_subject") && (found.Follows("STREAM.PURGE") || found.Follows("Nats-Rollup")), EndsScript: true),
         new("rollup in a full stream", static found => found.KeepsMore && found.Follows("Nats-Rollup") && found.HasRemovals, EndsScript: true),
         new("purge of messages that wait for an ack", static found =>
-            found is { IsDelivery: true, Ours: not null } && found.Follows("\"max_ack_pending\":2")
-            && found.Steps.TakeLast(2).Any(static step => step.Request.Operation == "STREAM.PURGE"), EndsScript: true),
+            (found is { IsDelivery: true, Ours: not null } || found.IsAt(".to")) && found.Follows("\"max_ack_pending\":2")
+            && found.Steps.TakeLast(found.IsDelivery ? 2 : 3).Any(static step => step.Request.Operation == "STREAM.PURGE"), EndsScript: true),
         new("change of a consumer's filter", static found => found is { HasChangedFilter: true, BringsOlder: true }, EndsScript: true),
         new("removal of a pending message after a change of the filter", static found => found.IsAt(".num_ack_pending") && found.IsLower
             && found is { HasChangedFilter: true, HasRemovals: true }, EndsScript: true),
