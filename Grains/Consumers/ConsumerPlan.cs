@@ -427,6 +427,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         var wasPending = _pending.Remove(sequence, out var sent);
         _repeatedCount -= sent.Deliveries > 1 ? 1 : 0;
+        if (_pending.Count == 0)
+        {
+            _numbers.Clear();
+            _sequences.Clear();
+        }
+
         return wasPending;
     }
 

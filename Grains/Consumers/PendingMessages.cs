@@ -42,7 +42,16 @@ internal sealed class PendingMessages<TEntry>
         return wasPending;
     }
 
-    public bool Remove(ulong sequence, out TEntry entry) => _entries.Remove(sequence, out entry);
+    public bool Remove(ulong sequence, out TEntry entry)
+    {
+        var wasPending = _entries.Remove(sequence, out entry);
+        if (_entries.Count == 0)
+        {
+            _due.Clear();
+        }
+
+        return wasPending;
+    }
 
     /// <summary>Starts the wait of a message, or moves its end.</summary>
     public void Schedule(ulong sequence, ref TEntry entry, long dueAt)

@@ -35,6 +35,9 @@ internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
         _heap[place] = (number, item);
     }
 
+    /// <summary>Drops all entries at once, for an owner that knows that none is current.</summary>
+    public void Clear() => _heap.Clear();
+
     /// <summary>The first item, and its number.</summary>
     public bool TryPeek(out long number, [MaybeNullWhen(false)] out T item)
     {
