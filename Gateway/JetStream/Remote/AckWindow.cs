@@ -37,7 +37,7 @@ internal sealed class AckWindow
     public void Reset() => Size = 0;
 }
 
-/// <summary>What has passed between a push consumer and its subscriber.</summary>
+/// <summary>Counts of the traffic between a push consumer and its subscriber.</summary>
 /// <param name="Deliveries">Messages that have arrived.</param>
 /// <param name="Repeats">Those of them that had arrived before.</param>
 /// <param name="FlowAnswers">Requests of flow control that were answered.</param>

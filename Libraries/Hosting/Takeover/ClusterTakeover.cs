@@ -95,7 +95,8 @@ internal sealed class ClusterTakeover
 
     private static long RoomOf(ServerOptions options) => new DriveInfo(Directory.CreateDirectory(options.Streaming.Directory).FullName).AvailableFreeSpace;
 
-    private async Task<bool> TryTakeOverAsync(TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)
+    private async Task<bool> TryTakeOverAsync(
+        TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)
     {
         try
         {
