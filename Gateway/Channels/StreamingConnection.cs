@@ -20,7 +20,7 @@ public sealed class StreamingConnection : IOpenRequests
     private readonly Lock _gate = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
     private OwnSubscriptions? _subscriptions;
-    private StreamingConnection? _captured;
+    private volatile StreamingConnection? _captured;
     private volatile IProtocolState? _protocol;
     private long _issued;
     private long _completed;
@@ -180,8 +180,9 @@ public sealed class StreamingConnection : IOpenRequests
     }
 
     /// <inheritdoc/>
-    public Task WhenAnsweredAsync() =>
-        Task.WhenAll(_protocol?.WhenAnsweredAsync() ?? Task.CompletedTask, WhenPublishesCompletedAsync(), WhenRequestsEndedAsync());
+    public Task WhenAnsweredAsync() => Task.WhenAll(
+        _protocol?.WhenAnsweredAsync() ?? Task.CompletedTask, WhenPublishesCompletedAsync(), WhenRequestsEndedAsync(),
+        _captured?.WhenPublishesCompletedAsync() ?? Task.CompletedTask);
 
     /// <inheritdoc/>
     public async Task WhenWaitingAsync(TimeSpan timeout, TimeProvider time)

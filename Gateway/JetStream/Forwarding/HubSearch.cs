@@ -11,10 +11,10 @@ namespace Bayou.Gateway.JetStream.Forwarding;
 /// </summary>
 internal sealed class HubSearch(RemoteApi api, long outbox)
 {
-    /// <summary>About the bytes of the answers that are asked for at once: three seconds at 50 kbit/s.</summary>
-    private const int MaxLookupBytes = 14_000;
+    private const int MaxLookups = 32;
 
-    private const int LookupOverheadBytes = 400;
+    /// <summary>Lookups that take longer are followed by a single one: the size of an answer is not known, and all of them share one timeout.</summary>
+    private static readonly TimeSpan Quick = TimeSpan.FromSeconds(1);
 
     /// <summary>The sequence of the last message that was found in each stream. Later messages of the outbox follow it.</summary>
     private readonly Dictionary<string, ulong> _found = new(StringComparer.Ordinal);
@@ -22,25 +22,24 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     /// <summary>The stream of each subject that was looked up, and its last message. They hold for as long as nothing is sent.</summary>
     private readonly Dictionary<string, (string? Stream, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
 
-    /// <summary>Looks up the subjects of the first messages at once, as many as a slow line brings back in time.</summary>
+    private int _lookupCount = 1;
+
+    /// <summary>Looks up the subjects of the first messages at once, as many as the line has brought back quickly.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>
     public async Task PrepareAsync(IEnumerable<StoredMessage> messages, CancellationToken end)
     {
-        var (subjects, bytes) = (new List<string>(), 0);
-        foreach (var message in messages.Where(message => !_subjects.ContainsKey(message.Subject)).DistinctBy(static message => message.Subject))
+        var (begun, count) = (api.Time.GetTimestamp(), _lookupCount);
+        var lookups = messages.Where(message => !Knows(message)).Select(static message => message.Subject).Distinct(StringComparer.Ordinal).Take(count)
+            .ToDictionary(static subject => subject, subject => LookUpAsync(subject, end), StringComparer.Ordinal);
+        _lookupCount = 1;
+        await ((Task)Task.WhenAll(lookups.Values)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var (subject, lookup) in lookups.OrderBy(static one => !one.Value.IsCompletedSuccessfully))
         {
-            if ((bytes += message.Payload.Length + LookupOverheadBytes) > MaxLookupBytes && subjects.Count > 0)
-            {
-                break;
-            }
-
-            subjects.Add(message.Subject);
+            // Those that have failed come last, so that the others are kept.
+            _subjects[subject] = await lookup;
         }
 
-        foreach (var (subject, found) in subjects.Zip(await Task.WhenAll(subjects.Select(subject => LookUpAsync(subject, end)))))
-        {
-            _subjects[subject] = found;
-        }
+        _lookupCount = api.Time.GetElapsedTime(begun) < Quick ? Math.Min(2 * count, MaxLookups) : 1;
     }
 
     public bool Knows(StoredMessage message) => _subjects.ContainsKey(message.Subject);

@@ -63,7 +63,6 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         }
 
         var (count, isComplete, begun) = (0, true, time.GetTimestamp());
-        var (stayingCount, firstRefusal) = (0, "");
         await foreach (var sequences in request.All ? FindAllAsync(box, request.Before) : CheckAsync(box, request.Sequences!))
         {
             foreach (var sequence in sequences)
@@ -74,14 +73,8 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
                     break;
                 }
 
-                if (!request.DryRun && await SettleAsync(box, sequence, isDropped, keepsLetters) is { } refusal)
-                {
-                    firstRefusal = stayingCount++ == 0 ? $"Dead letter {sequence} stays: {refusal}." : firstRefusal;
-                }
-                else
-                {
-                    count++;
-                }
+                await (request.DryRun ? Task.CompletedTask : SettleAsync(box, sequence, isDropped, keepsLetters, count));
+                count++;
             }
 
             if (!isComplete)
@@ -93,26 +86,24 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         var (what, who) = (ConfigChanges.Count(count, "dead letter"), $"consumer {consumer} of {stream}");
         var effect = isDropped ? $"{(request.DryRun ? "Drops" : "Dropped")} {what} of {who}."
             : $"{(request.DryRun ? "Sends" : "Sent")} {what} again to {who}, and to no other.";
-        if (stayingCount > 0 && isComplete)
-        {
-            throw new AdminRefusedException(AdminOutcome.Refused, $"{effect} {firstRefusal}{(stayingCount > 1 ? $" In all, {stayingCount} stay." : "")}");
-        }
-
         return count == 0
             ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Consumer {consumer} of {stream} has no dead letters." }
             : ConfigChanges.Done(effect + (isComplete ? "" : " More are left."));
     }
 
-    /// <summary>Returns why a letter stays; null if it is done. One that stays holds up no other.</summary>
-    private async Task<string?> SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters)
+    private async Task SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters, int count)
     {
-        var refusal = await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped);
-        if (refusal is null && !keepsLetters)
+        if (await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped) is { } refusal)
+        {
+            // Later letters may be of the same key, so only the operator can let them go ahead.
+            throw new AdminRefusedException(
+                AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done. To go on without it, drop it or name others.");
+        }
+
+        if (!keepsLetters)
         {
             await jetStream.RequestAsync("STREAM.MSG.DELETE", box.Letters, body: new JsonObject { ["seq"] = sequence, ["no_erase"] = true });
         }
-
-        return refusal;
     }
 
     /// <summary>The letters that are there at the start: one that fails again meanwhile is not sent a second time.</summary>

@@ -32,14 +32,14 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
     }
 
     [Fact]
-    public async Task Letter_that_has_to_stay_holds_up_no_other_and_neither_does_the_copy_of_one()
+    public async Task Letter_stays_behind_a_newer_message_of_its_subject_but_not_behind_the_copy_of_another()
     {
         await using var client = await BeginAsync();
-        await FailAsync(client, "b", "a", "a");
+        await FailAsync(client, "a", "a", "b");
         await client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_name}");
         await client.PublishAsync($"{_name}.b", "newer");
 
-        Assert.Matches("Sent 2 dead letters .* Dead letter 1 stays", await ResendAllAsync());
+        Assert.Matches("Dead letter 3 stays.* The 2 before it are done", await ResendAllAsync());
 
         await client.ExpectAsync(_name, "newer a a");
         await client.ExpectAsync(Letters, "b");

@@ -61,6 +61,26 @@ public sealed class ForwardingTests : IAsyncDisposable
         Assert.Equal(3, TakeAll(heard).Count);
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task The_search_after_a_start_ends_on_a_slow_line_although_the_hub_answers_with_large_messages()
+    {
+        const int Subjects = 30;
+        using var wire = new Wire(_port) { BytesPerSecond = 0 };
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var till = await _servers.ConnectAsync(await StartShopAsync(wire.Url));
+        await CountAsync(till, Outbox);
+        foreach (var number in Enumerable.Range(1, Subjects))
+        {
+            await centre.PublishAsync($"SALES.till{number}", "x" + _random.GetHexString(2000));
+            await till.PublishAsync($"SALES.till{number}", $"{number}");
+        }
+
+        wire.BytesPerSecond = 6250;
+
+        await ExpectAsync(centre, till, Subjects);
+    }
+
     [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "long")]
     public async Task A_reload_begins_forwarding_and_a_refusal_at_either_end_loses_nothing(string kind)
     {
