@@ -55,14 +55,16 @@ public sealed class NatsTests(SharedServer server)
     public async Task A_refusal_by_the_stream_of_an_importing_account_is_not_the_devices_concern()
     {
         await using var importer = await server.ConnectNatsAsync("other:o@");
-        var stream = await importer.CreateJetStreamContext()
-            .CreateStreamAsync(new StreamConfig(_name, [$"exported.{_name}"]) { MaxMsgs = 1, MaxMsgSize = 100, Discard = StreamConfigDiscard.New });
-        using var device = await ConnectAsync(server.Port);
+        var stream = await importer.CreateJetStreamContext().CreateStreamAsync(
+            new StreamConfig(_name, [$"exported.{_name}"]) { MaxMsgs = 1, MaxMsgSize = 150, Discard = StreamConfigDiscard.New, AllowAtomicPublish = true });
+        using var device = await ConnectAsync(server.Port, 5);
         foreach (var payload in (string[])["stored", "no room", new string('x', 200), "still connected"])
         {
             await device.PublishAsync($"exported/{_name}", payload);
         }
 
+        byte[] batch = [.. ((string[])["Id", "Sequence", "Commit"]).SelectMany(static name => (byte[])[0x26, .. Text($"Nats-Batch-{name}"), .. Text("1")])];
+        Assert.Equal(0, await device.PublishAsync($"exported/{_name}", "no room for a batch", properties: batch) & 0x80);
         await Eventually.HoldsAsync(async () => (await importer.CreateJetStreamContext().GetStreamAsync(stream.Info.Config.Name!)).Info.State.Messages == 1);
     }
 

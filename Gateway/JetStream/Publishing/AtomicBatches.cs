@@ -51,7 +51,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchQuota room, 
         {
             publisher.Reply(message.ReplyTo, payload: []);
         }
-        else if (!publisher.TryStore(message.Publisher, messages, message.ReplyTo, new CommitAck(publisher.Ack, id, messages.Count)))
+        else if (!publisher.TryStore(message, messages, new CommitAck(publisher.Ack, id, messages.Count)))
         {
             publisher.Reply(message.ReplyTo, publisher.Ack.Refuse(InsufficientResources));
         }

@@ -134,9 +134,9 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
-    public bool TryStore(IPublisher? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
+    public bool TryStore(StreamingConnection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
     {
-        var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
+        var (connection, channel) = (sender ?? _server, Open());
         publishes.ForEach(publish => connection.OnPublishIssued(publish.Held.Message.Cost));
         if (channel.TryAddAlone(connection, publishes, acks, isSeries))
         {
@@ -150,10 +150,10 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>The same for the messages of an atomic batch.</summary>
-    public bool TryStore(IPublisher? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    public bool TryStore(in PublishedMessage commit, List<HeldRecord> batch, IPubAckWriter acks)
     {
-        var inbox = _rules.Config.NoAck ? [] : ackInbox.ToArray();
-        return TryStore(sender, batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);
+        var inbox = _rules.Config.NoAck ? [] : commit.ReplyTo.ToArray();
+        return TryStore(ConnectionOf(commit), batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);
     }
 
     /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>

@@ -93,6 +93,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.PublishAsync("s.1", "s.2", "s.3");
         await consumer.PullAsync(Order("inbox", batch, maxBytes, expires: 1));
         await fixture.Inboxes["inbox"].ReceiveAsync(delivered);
+        await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal((0, delivered), await CountAsync(consumer));
         Assert.Equal(
@@ -148,6 +149,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.PublishAsync("s.1", "s.2", "s.3");
         await consumer.PullAsync(Order("inbox", batch: 3));
         await fixture.Inboxes["inbox"].ReceiveAsync(1);
+        await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(Puller.AckWait);
 
         // It makes room for the next one, whose ack does not hold for it.
@@ -190,6 +192,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.PublishAsync("s.1", "s.2", "s.3");
         await consumer.PullAsync(Order("inbox", batch: 3));
         await fixture.Inboxes["inbox"].ReceiveAsync(3);
+        await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(Puller.AckWait);
         await consumer.InspectAsync();
         Assert.Equal(3, fixture.Inboxes.GivenUp.Count);
@@ -209,6 +212,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.PublishAsync([.. Enumerable.Repeat("s.1", 1005)]);
         await consumer.PullAsync(Order("inbox", batch: 1005));
         await fixture.Inboxes["inbox"].ReceiveAsync(1005);
+        await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(Puller.AckWait);
         var figures = await consumer.InspectAsync();
         Assert.Equal((0, 1005UL, 6UL), (figures.AckPendingCount, figures.LastDelivered, figures.FirstGivenUp));
@@ -399,6 +403,7 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal((50, 200), await CountAsync(consumer));
         await fixture.PublishAsync("s.1");
         Assert.Equal(201UL, (await fixture.Inboxes["1"].ReceiveAsync(3))[2].Sequence);
+        await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal((0, 201), await CountAsync(consumer));
     }

@@ -51,6 +51,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
 
     public SubscriptionLink Links => _host.Subscriptions;
 
+    /// <summary>Waits for the end of the turn that has delivered a message. It sets the timer last, and would miss a step of the clock before that.</summary>
+    public static Task EndTurnAsync(ConsumerDelivery consumer) => consumer.InspectAsync();
+
     /// <summary>Creates a stream of everything below <c>s.</c>.</summary>
     public static async Task<ConsumerFixture> StartAsync(
         StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null, long maxMessages = 0)
