@@ -209,15 +209,18 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     public Task<bool> PullAsync(PullOrder order) => Executor.RunAsync(async () =>
     {
         RequireRunning();
-        if (!order.HasToWait && _receivers.Count > 0 && !Channel.HoldsLease)
+        var isSure = !order.HasToWait && Channel.HoldsLease;
+        if (!order.HasToWait && !isSure && _receivers.Count > 0)
         {
-            // Whether it may wait behind the others depends on the messages that are left, which only a sure leader knows.
+            // Whether it may wait behind the others depends on the messages that are left, which only a sure leader knows. A slow confirmation leaves no
+            // lease, but it has shown that nothing was stored elsewhere before the request came.
             await Channel.ConfirmLeadingAsync();
             RequireRunning();
+            isSure = true;
         }
 
         KeepInUse();
-        _receivers.Add(order, order.HasToWait ? null : CountAvailable(), Now);
+        _receivers.Add(order, isSure ? CountAvailable() : null, Now);
         if (_isClosed)
         {
             _receivers.Clear(ReceiverNotice.ServerShutdown);
@@ -766,7 +769,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
     /// <summary>Counts the messages that a pull could get, new or again; null if only the next turn can tell.</summary>
     private ulong? CountAvailable() =>
-        _isHeld || _order is not null || _plan.NextDeadline <= Now || !IsSureToLead() ? null : CountPending(_plan.LastSent) + (ulong)_plan.DueCount;
+        _isHeld || _order is not null || _plan.NextDeadline <= Now ? null : CountPending(_plan.LastSent) + (ulong)_plan.DueCount;
 
     /// <summary>Ends no-wait pulls when no message is left.</summary>
     private void DismissHasty()

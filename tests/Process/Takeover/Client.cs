@@ -41,17 +41,18 @@ internal static class Client
         client.Unsubscribe(inbox);
         return messages;
 
-        // nats-server 2.9 leaves such a pull unanswered if it has counted deleted messages as pending. Its answer to a request comes after any delivery.
+        // nats-server before 2.11 leaves such a pull unanswered if it has counted deleted messages as pending. Its answers come after any delivery.
         async Task<NatsMessage?> NextAsync()
         {
-            if (await inbox.NextOrNullAsync(Site.IsNats29 ? Timeouts.Silence : Timeouts.Long) is { } message)
+            if (await inbox.NextOrNullAsync(Site.LeavesPullsOpen ? Timeouts.Silence : Timeouts.Long) is { } message)
             {
                 return message;
             }
 
-            // Bayou dates its answer, as later versions do, and may just be slow.
-            var isDated = (await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}")).TryGetProperty("ts", out _);
-            return await inbox.NextOrNullAsync(isDated ? Timeouts.Long : Timeouts.Silence);
+            // Bayou names the level of its API, as later versions do, and may just be slow.
+            await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
+            var isCurrent = (await client.AskJetStreamAsync("INFO")).GetProperty("api").Number("level") > 0;
+            return await inbox.NextOrNullAsync(isCurrent ? Timeouts.Long : Timeouts.Silence);
         }
     }
 

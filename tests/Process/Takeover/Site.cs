@@ -27,6 +27,8 @@ internal sealed class Site : IDisposable
 
     public static bool IsNats29 => NatsVersion < new Version(2, 10);
 
+    public static bool LeavesPullsOpen => NatsVersion < new Version(2, 11);
+
     /// <summary>After an erasure, nats-server 2.10 has damaged a compressed block, and 2.11 may forget message ids when it starts.</summary>
     public static bool MishandlesErasure => NatsVersion is { Major: 2, Minor: 10 or 11 };
 

@@ -41,6 +41,15 @@ public sealed class DeliveryPumpTests
         Assert.Equal(2, Arrivals(receivers: 1));
     }
 
+    [Fact]
+    public async Task NoWaitPullBehindAnother_GetsNoMessages_AlthoughTheConfirmationCameTooLateForALease()
+    {
+        var consumer = BeginConsumer(Worker with { MaxWaiting = 1 }, receivers: 1);
+        _channel.HoldsLease = false;
+        _channel.Run(consumer.PullAsync(new PullOrder("hasty", Batch: 3, MaxBytes: 0, default, HasToWait: false, Heartbeat: default)));
+        Assert.Equal(ReceiverNotice.NoMessages, Assert.Single(await _inboxes["hasty"].ReceiveAsync(1)).Notice);
+    }
+
     [Theory]
     [InlineData(Kind.Subscription)]
     [InlineData(Kind.Consumer)]
