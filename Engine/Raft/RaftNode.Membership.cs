@@ -12,6 +12,9 @@ public sealed partial class RaftNode
     /// </summary>
     private ulong _pendingConfIndex;
 
+    /// <summary>As the leader: whether the log may hold a change of the members that is not applied yet.</summary>
+    public bool HasPendingConfChange => _pendingConfIndex > _log.Applied;
+
     /// <summary>
     /// The index up to which membership changes are reflected in the members. A snapshot can move it ahead of the apply thread, which may still hold older
     /// entries.
@@ -119,7 +122,7 @@ public sealed partial class RaftNode
     {
         var isLeaving = change.Steps.Count == 0;
         ConfChangeRefusal? refusal =
-            _pendingConfIndex > _log.Applied ? ConfChangeRefusal.AnotherIsPending
+            HasPendingConfChange ? ConfChangeRefusal.AnotherIsPending
             : _members.IsJoint && !isLeaving ? ConfChangeRefusal.MustLeaveJointFirst
             : !_members.IsJoint && isLeaving ? ConfChangeRefusal.NotJoint
             : null;

@@ -10,7 +10,8 @@ namespace Bayou.Replication;
 
 /// <summary>
 /// A replica that is awake: drives a <see cref="RaftNode"/> with incoming messages and proposals, gives its entries to the journal and its messages to the
-/// other silos, and applies committed entries. Runs on the group's worker. A proposer is answered only after its entry is durable on a quorum and applied.
+/// other silos, and applies committed entries. Runs on the group's worker. A proposer is answered only after its entry is durable on a quorum and applied,
+/// unless it has asked for less.
 /// </summary>
 internal sealed partial class AwakeReplica
 {
@@ -388,6 +389,12 @@ internal sealed partial class AwakeReplica
         }
 
         _proposals.OnProposed(result.FirstIndex, result.Term, proposal);
+
+        // Another member, even one that is only about to come, could keep an entry that a power cut takes from this one.
+        if (proposal.UnsyncedMessages is { } messages && _node.Members.Length == 1 && !_node.HasPendingConfChange)
+        {
+            _journal.Excuse(result.FirstIndex, _commands.Count, messages);
+        }
     }
 
     /// <summary>Tells the state machine and the proposers when this replica's leadership ends, or another replica's begins.</summary>

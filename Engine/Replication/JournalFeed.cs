@@ -19,7 +19,14 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     private HardState _hardState = stored;
     private bool _isWritten = true;
 
+    /// <summary>The latest row of entries that need no sync, and the messages among those of them that are not written yet.</summary>
+    private (ulong First, ulong Last, int Messages) _excused;
+
     public bool IsIdle => _underWay.Count == 0;
+
+    /// <summary>Lets entries that were just proposed count as stored once the system has them.</summary>
+    public void Excuse(ulong first, int count, int messages) =>
+        _excused = (first == _excused.Last + 1 ? _excused.First : first, first + (ulong)count - 1, _excused.Messages + messages);
 
     /// <summary>Queues what a <see cref="MessageKind.StorageAppend"/> asks for.</summary>
     public void Write(in RaftMessage message, StoredSnapshot? snapshot)
@@ -29,7 +36,8 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         completion.Snapshot = message.Snapshot;
         completion.HardState = message.HardState;
         completion.Responses = message.Responses;
-        completion.NeedsDisk = ChangesVote(message.HardState) || !message.Entries.IsEmpty || snapshot is not null;
+        completion.NeedsDisk = ChangesVote(message.HardState) || snapshot is not null
+            || (!message.Entries.IsEmpty && !TrySkipSync(completion.Write, message.Entries.Span));
         Queue(completion);
         if (completion.NeedsDisk)
         {
@@ -129,6 +137,24 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         _hardState = next;
         _isWritten = false;
         return (before.Term, before.Vote) != (next.Term, next.Vote);
+    }
+
+    private bool TrySkipSync(JournalWrite write, ReadOnlySpan<Entry> entries)
+    {
+        (var messages, _excused.Messages) = (_excused.Messages, 0);
+        if (entries[^1].Index > _excused.Last || entries[0].Index < _excused.First || store.Files is not { } files)
+        {
+            return false;
+        }
+
+        Copy(entries, write.Entries);
+        if (files.TryAppendUnsynced(write, messages))
+        {
+            return true;
+        }
+
+        write.Entries.Clear();
+        return false;
     }
 
     private void Append(JournalWrite write, ReadOnlySpan<Entry> entries, StoredSnapshot? snapshot)

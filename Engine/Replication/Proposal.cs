@@ -8,6 +8,9 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
     /// <summary>When the proposal fails if no leader has taken it; set by its replica.</summary>
     public long Deadline { get; set; }
 
+    /// <summary>If the commands may be applied before they are synced: the most sequences that they take. Null if they must be durable first.</summary>
+    public virtual int? UnsyncedMessages => null;
+
     /// <summary>As the leader: adds the proposals that may be proposed now to <paramref name="due"/>, in order. This one may have to wait for others.</summary>
     public virtual void Release(List<Proposal> due) => due.Add(this);
 
@@ -27,11 +30,13 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
 }
 
 /// <summary>A proposal of one command that is already encoded.</summary>
-internal sealed class CommandProposal(Replica replica, ReadOnlyMemory<byte> command) : Proposal(replica)
+internal sealed class CommandProposal(Replica replica, ReadOnlyMemory<byte> command, bool maySkipSync = false) : Proposal(replica)
 {
     private readonly TaskCompletionSource<object?> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<object?> Applied => _applied.Task;
+
+    public override int? UnsyncedMessages => maySkipSync ? 0 : null;
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {

@@ -220,9 +220,9 @@ internal sealed partial class Replica
     public void Run() => _worker.Run();
 
     /// <summary>Proposes one command; completed with what applying it returned. Any thread.</summary>
-    public Task<object?> ProposeAsync(ReadOnlyMemory<byte> command)
+    public Task<object?> ProposeAsync(ReadOnlyMemory<byte> command, bool maySkipSync = false)
     {
-        var proposal = new CommandProposal(this, command);
+        var proposal = new CommandProposal(this, command, maySkipSync);
         Post(proposal);
         return proposal.Applied;
     }
@@ -266,9 +266,9 @@ internal sealed partial class Replica
     }
 
     /// <summary>Proposes a command of the state machine itself. No result is returned: the machine sees the command when it is applied.</summary>
-    public void Propose(ReadOnlyMemory<byte> command)
+    public void Propose(ReadOnlyMemory<byte> command, bool maySkipSync = false)
     {
-        Admit(new CommandProposal(this, command));
+        Admit(new CommandProposal(this, command, maySkipSync));
         _worker.Touch(this);
     }
 

@@ -57,6 +57,9 @@ public sealed record ReplicationOptions
     /// <summary>Whether streams that did not ask for compression get it where it pays. Default true.</summary>
     public bool CompressesStreams { get; init; } = true;
 
+    /// <summary>Whether even the streams that ask for speed are synced before they acknowledge. Default false.</summary>
+    public bool SyncsAlways { get; init; }
+
     /// <summary>Sleeping groups that one worker wakes in one tick when the silo that led them is lost. Default 50.</summary>
     public int WakesPerTick { get; init; } = 50;
 

@@ -13,6 +13,9 @@ public interface IDisk : IDisposable
     /// <summary>Total size of the disk in bytes; 0 for a disk that never gets full.</summary>
     long CapacityBytes => 0;
 
+    /// <summary>Stays the same for as long as the system keeps what was written and not synced, which is until the machine stops. Empty if unknown.</summary>
+    Guid Boot => Guid.Empty;
+
     /// <summary>Opens a file for reading and writing. A missing file is a <see cref="FileNotFoundException"/> unless <paramref name="create"/>.</summary>
     IDiskFile Open(string path, bool create = false);
 

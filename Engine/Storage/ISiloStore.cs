@@ -81,7 +81,7 @@ public interface ISiloStore : IDisposable
     /// </summary>
     bool MayLackGroups { get; }
 
-    /// <summary>Confirms that the sequences of lost messages (<see cref="RecoveredGroup.LostCount"/>) are skipped from now on.</summary>
+    /// <summary>Confirms that the sequences of lost messages are skipped: <see cref="RecoveredGroup.LostCount"/>, or unsynced ones of a file store.</summary>
     void ConfirmLosses();
 
     /// <summary>Begins to write.</summary>

@@ -7,6 +7,7 @@ using Bayou.Storage.Identity;
 using Bayou.Storage.Journal;
 using Bayou.Storage.Recovery;
 using Bayou.Storage.Segments;
+using Bayou.Storage.Unsynced;
 
 namespace Bayou.Storage;
 
@@ -101,11 +102,14 @@ public sealed partial class SiloStore : ISiloStore
             Synced = elapsed => JournalSynced?.Invoke(elapsed),
             BatchCompleted = mayLinger => BatchCompleted?.Invoke(mayLinger),
         };
+        _unsynced = new UnsyncedLog(disk, Identity, options.MaxUnsyncedBytes, Queue);
         foreach (var note in recovery.FaultNotes)
         {
             Append(note);
         }
 
+        (_remains, MayLackUnsynced) = (recovery.Unsynced, recovery.Unsynced.MayLackEntries);
+        _remains.Keep(Queue);
         _segments.WaitForJournal = () => WaitFor(JournalCommand.Barrier);
         _compactor = new Compactor(_segments, OpenLog);
         foreach (var group in recovery.Channels.Where(static channel => channel.Value.Manifest.Orders.Count > 0).Select(static channel => channel.Key))
@@ -297,9 +301,8 @@ public sealed partial class SiloStore : ISiloStore
             throw new DiskFailureException("The disk failed earlier; nothing is written any more.");
         }
 
-        write.EncodedBytes = JournalLayout.Measure(write);
-        write.EncodedSnapshot = write.Snapshot?.Encode() ?? [];
-        _writer.Add(write);
+        _unsynced.HandOver(write.Group);
+        Queue(write);
     }
 
     /// <summary>
@@ -338,11 +341,6 @@ public sealed partial class SiloStore : ISiloStore
     void ISiloStore.Import(GroupId group, in RecordBatch batch, ulong logIndex) => OpenLog(group).Append(batch, logIndex);
 
     void ISiloStore.Import(GroupId group, ReadOnlySpan<RecordBatch> batches, ulong logIndex) => OpenLog(group).AppendRun(batches, logIndex);
-
-    void ISiloStore.ConfirmLosses()
-    {
-        // A file store reports no lost messages: it either refuses to open or is repaired from other replicas.
-    }
 
     /// <summary>
     /// Begins a checkpoint: the journal goes on in a new file. Waits for what was queued before. One checkpoint at a time; not to be
@@ -429,8 +427,10 @@ public sealed partial class SiloStore : ISiloStore
     /// <summary>Writes what is queued, stops the writer and closes all files.</summary>
     public void Dispose()
     {
+        _unsynced.Close();
         _thread?.Dispose();
         _writer.Dispose();
+        _unsynced.Dispose();
         _segments.Files.Dispose();
         _disk.Dispose();
     }
@@ -602,9 +602,17 @@ public sealed partial class SiloStore : ISiloStore
         return scope;
     }
 
+    private void Queue(JournalWrite write)
+    {
+        write.EncodedBytes = JournalLayout.Measure(write);
+        write.EncodedSnapshot = write.Snapshot?.Encode() ?? [];
+        _writer.Add(write);
+    }
+
     private void WaitFor(JournalCommand command)
     {
         using var done = new ManualResetEventSlim();
+        _unsynced.HandOver();
         _writer.Add(new JournalWrite { Command = command, Completed = _ => done.Set() });
         if (_thread is not null)
         {

@@ -35,6 +35,9 @@ public sealed record StorageOptions
     /// </summary>
     public long MaxJournalBytes { get; init; } = 1 << 30;
 
+    /// <summary>Bytes that may be acknowledged and not synced yet; further writes wait for their sync. Default 8 MiB.</summary>
+    public long MaxUnsyncedBytes { get; init; } = 8 << 20;
+
     /// <summary>Old journal files kept for reuse. Default 2.</summary>
     public int SpareJournalFiles { get; init; } = 2;
 
@@ -94,6 +97,7 @@ public sealed record StorageOptions
                 JournalFileBytes = file,
                 JournalFillBytes = Math.Min(JournalFillBytes, file),
                 CheckpointBytes = Math.Min(CheckpointBytes, file),
+                MaxUnsyncedBytes = Math.Min(MaxUnsyncedBytes, file / 4),
             };
     }
 
@@ -105,6 +109,7 @@ public sealed record StorageOptions
         Require(JournalFileBytes >= JournalFillBytes && JournalFileBytes % 4096 == 0, "JournalFileBytes must be a multiple of 4096, at least JournalFillBytes");
         Require(CheckpointBytes > 0, "CheckpointBytes must be positive");
         Require(MaxJournalBytes >= JournalFileBytes, "MaxJournalBytes must be at least JournalFileBytes");
+        Require(MaxUnsyncedBytes is >= 0 and <= 128 << 20, "MaxUnsyncedBytes must be from 0 to 128 MiB");
         Require(BallastBytes >= 0, "BallastBytes must not be negative");
         Require(AdmissionFreePercent is >= 0 and <= 90, "AdmissionFreePercent must be from 0 to 90");
         Require(SpareJournalFiles >= 0, "SpareJournalFiles must not be negative");

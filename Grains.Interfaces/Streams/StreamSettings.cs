@@ -58,7 +58,7 @@ public sealed record StreamSettings
     /// <summary>Creation time in Unix nanoseconds.</summary>
     [Id(18)] public long Created { get; init; }
 
-    /// <summary>The configuration as the client's protocol encodes it; the grains read only <see cref="IsInMemory"/> from it.</summary>
+    /// <summary>The configuration as the client's protocol encodes it; the grains read only its storage and its persist mode.</summary>
     [Id(19)] public byte[] Config { get; init; } = [];
 
     /// <summary>Assigned by the cluster from a counter that grows with each change of any stream.</summary>
@@ -98,17 +98,10 @@ public sealed record StreamSettings
     [Id(31)] public bool IsCompressed { get; init; }
 
     /// <summary>Whether the owner asked for memory storage, which decides the limit that the messages count against. Only the configuration says it.</summary>
-    public bool IsInMemory()
-    {
-        if (Config.AsSpan().IndexOf("\"storage\":\"memory\""u8) < 0)
-        {
-            return false;
-        }
+    public bool IsInMemory() => Says("storage"u8, "\"memory\""u8);
 
-        // The same text may stand in the stream's metadata.
-        using var config = JsonDocument.Parse(Config);
-        return config.RootElement.TryGetProperty("storage"u8, out var storage) && storage.ValueEquals("memory"u8);
-    }
+    /// <summary>Whether the owner prefers a quick acknowledgement to one that waits for the disk.</summary>
+    public bool AsksForSpeed() => IsInMemory() || Says("persist_mode"u8, "\"async\""u8);
 
     /// <summary>Whether a backup is being restored into the stream, which gets its subjects and sources only at the end.</summary>
     public bool IsBeingRestored => this is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
@@ -118,6 +111,18 @@ public sealed record StreamSettings
     /// limits and origins, so that it holds just what the other one holds.
     /// </summary>
     public bool IsMovingIn => Mirror is { IsOnOldServer: true };
+
+    private bool Says(ReadOnlySpan<byte> field, ReadOnlySpan<byte> quoted)
+    {
+        if (Config.AsSpan().IndexOf(quoted) < 0)
+        {
+            return false;
+        }
+
+        // The same text may stand in the stream's metadata.
+        using var config = JsonDocument.Parse(Config);
+        return config.RootElement.TryGetProperty(field, out var value) && value.ValueEquals(quoted[1..^1]);
+    }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

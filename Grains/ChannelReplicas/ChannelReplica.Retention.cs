@@ -105,7 +105,7 @@ public sealed partial class ChannelReplica
         // Lowered limits also apply to messages that were stored earlier.
         if (TakeExcess() is { } excess)
         {
-            _replica.Propose(excess);
+            _replica.Propose(excess, MaySkipSync);
         }
 
         if (HoldsAcknowledged && Volatile.Read(ref _newSubscriptions) == 0 && TakeBelow(_machine.FirstUnacknowledged) is { } acknowledged)
@@ -115,7 +115,7 @@ public sealed partial class ChannelReplica
 
         if (_services.IsClockTrusted && (_tail!.TakeExpired(NowNanoseconds) ?? _tail.TakeForgotten(NowNanoseconds)) is { } trim)
         {
-            _replica.Propose(new ChannelCommand { Trim = trim }.ToByteArray());
+            _replica.Propose(new ChannelCommand { Trim = trim }.ToByteArray(), MaySkipSync);
         }
     }
 

@@ -70,6 +70,7 @@ public sealed partial class ChannelReplica
         };
         var isNew = _stream is null;
         _stream = stream;
+        _asksForSpeed = stream.AsksForSpeed();
         if (isNew)
         {
             _log.Files?.KeepIndexes(segment => Index(stream, segment));
@@ -104,7 +105,7 @@ public sealed partial class ChannelReplica
         }
 
         // No publish overtakes one that waits.
-        if (proposal is PublishProposal publish && !_holdsPublish)
+        if (proposal is PublishProposal publish && !_holdsPublish && !(_mayLackUnsynced && MayLackUnsynced))
         {
             if (_tail is { IsMirror: false, Early: { } early } && early.CanAdmit(publish.Header))
             {
@@ -184,9 +185,9 @@ public sealed partial class ChannelReplica
 
     /// <summary>Removes messages from the stream by calling <paramref name="remove"/>, and returns the count that it reports.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
-    internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove, ulong next = 0)
+    internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove, ulong next = 0, bool isRoutine = false)
     {
-        var proposal = new RemovalProposal(_replica, this, remove, next);
+        var proposal = new RemovalProposal(_replica, this, remove, next) { IsRoutine = isRoutine };
         _replica.Post(proposal);
         return proposal.Applied;
     }
@@ -308,6 +309,7 @@ public sealed partial class ChannelReplica
         read.Settings = _stream!;
         read.Republish = OnRepublishing;
         tail.Begin(read);
+        LeaveOutUnsynced(tail);
         KeepByInterest(read);
         RemoveDone();
 
@@ -415,7 +417,7 @@ public sealed partial class ChannelReplica
         try
         {
             // By the time the callback runs, this silo may have lost and regained leadership, and have another tail.
-            await RemoveAsync(static stream => stream.RemoveExcess() + (stream.Interest?.RemoveDone() ?? 0));
+            await RemoveAsync(static stream => stream.RemoveExcess() + (stream.Interest?.RemoveDone() ?? 0), isRoutine: true);
         }
         catch (ReplicaUnavailableException)
         {

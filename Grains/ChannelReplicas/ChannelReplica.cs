@@ -65,6 +65,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         _nameBytes = Encoding.UTF8.GetByteCount(name.Value);
         _machine = new ChannelStateMachine(name.Value);
         LostCount = recovered?.LostCount ?? 0;
+        _mayLackUnsynced = recovered is not null && services.Store.Files is { MayLackUnsynced: true };
         _inactivity = new InactivityClock(services.Now);
         _log = services.Store.OpenLog(group);
         _replica = new Replica(group, id, founders, default, worker, services, this, _log.Files, recovered)
@@ -253,7 +254,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal async Task ProposeAsync(ChannelCommand command)
     {
-        if (await _replica.ProposeAsync(command.ToByteArray()) == Refused)
+        if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: command.Progress is not null && MaySkipSync) == Refused)
         {
             throw ReplicaUnavailableException.Ended(Name.Value);
         }

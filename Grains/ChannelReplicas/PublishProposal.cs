@@ -23,6 +23,8 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override bool MayBlock => batch.Length >= LargeBatchBytes;
 
+    public override int? UnsyncedMessages => channel.UnsyncedMessagesOf(Header);
+
     /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>
     public RecordBatch Header { get; } = header;
 

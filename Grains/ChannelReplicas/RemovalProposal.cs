@@ -15,6 +15,11 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
     /// <summary>Completes with the number of removed messages.</summary>
     public Task<ulong> Applied => _applied.Task;
 
+    /// <summary>Whether the leader would decide the same again if the entry were lost.</summary>
+    public bool IsRoutine { get; init; }
+
+    public override int? UnsyncedMessages => IsRoutine && channel.MaySkipSync ? 0 : null;
+
     public override void Release(List<Proposal> due)
     {
         if (!channel.Holds(this))

@@ -1,10 +1,12 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Replication;
+using Bayou.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Replicas;
 
-/// <summary>Handling of a database that has lost messages that were acknowledged.</summary>
+/// <summary>Handling of acknowledged messages that are lost: by a database, or by a power cut where a stream asked for speed.</summary>
 public sealed partial class ReplicaHost
 {
     /// <summary>Maximum number of channels named in one log line.</summary>
@@ -19,6 +21,11 @@ public sealed partial class ReplicaHost
     /// </summary>
     public async Task LeaveOutLostAsync(CancellationToken cancellation)
     {
+        if (_store.Files is { MayLackUnsynced: true })
+        {
+            await LeaveOutUnsyncedAsync();
+        }
+
         ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.LostCount > 0)];
         if (suspects.Length == 0)
         {
@@ -37,6 +44,45 @@ public sealed partial class ReplicaHost
             .Select(static entry => $"{entry.Channel} ({entry.Range.First} to {entry.Range.Last})");
         LogLost(string.Join(", ", named) + (lost.Count > MaxNamed ? $" and {lost.Count - MaxNamed} more" : ""));
     }
+
+    private async Task LeaveOutUnsyncedAsync()
+    {
+        ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.MayLackUnsynced)];
+        var isDone = true;
+        foreach (var some in suspects.Chunk(MaxAtOnce))
+        {
+            isDone &= (await Task.WhenAll(some.Select(TryAsync))).All(static isLeftOut => isLeftOut);
+        }
+
+        if (suspects.Length > 0)
+        {
+            LogUnsyncedLost(suspects.Length, SiloStore.MaxUnsyncedMessages);
+        }
+
+        if (isDone)
+        {
+            _store.ConfirmLosses();
+        }
+
+        static async Task<bool> TryAsync(ChannelReplica channel)
+        {
+            try
+            {
+                await channel.LeaveOutUnsyncedAsync();
+                return true;
+            }
+            catch (ReplicaUnavailableException)
+            {
+                // A stream that has stopped must not keep the server from starting. The next start tries again.
+                return channel.IsEnded;
+            }
+        }
+    }
+
+    [LoggerMessage(2240, LogLevel.Warning,
+        "The machine stopped before this server. Streams with memory storage or persist_mode async may lack their last messages: {Count} of them go on "
+            + "{Sequences} sequences later")]
+    private partial void LogUnsyncedLost(int count, int sequences);
 
     [LoggerMessage(2212, LogLevel.Error,
         "Database lost confirmed writes, as after a failover to a standby that lacked them. Lost at most these messages: {Channels}. Their sequences "

@@ -459,6 +459,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _monitor.Tick();
+        _store.Files?.SyncUnsynced();
         EndLostRequests();
         if (_services.Checkpoints.TryTake(_services.Now))
         {

@@ -84,6 +84,7 @@ internal static class ServerHost
             Replicas = options.Replicas,
             CompactionRate = options.CompactionRate,
             CompressesStreams = options.CompressesStreams,
+            SyncsAlways = options.Gateway.JetStream.SyncsAlways,
         };
         services.AddReplicas(
             options.Streaming,

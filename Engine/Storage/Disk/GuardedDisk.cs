@@ -11,6 +11,8 @@ internal sealed class GuardedDisk(IDisk disk, Action<Exception> fail) : IDisk
 
     public long CapacityBytes => disk.CapacityBytes;
 
+    public Guid Boot => disk.Boot;
+
     /// <summary>Frees space for a write that found none; false when it cannot.</summary>
     public Func<bool> MakeRoom { get; set; } = () => false;
 

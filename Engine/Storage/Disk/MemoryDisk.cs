@@ -9,12 +9,15 @@ public sealed class MemoryDisk(bool tracksCrash = false) : IDisk
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, MemoryDiskFile> _files = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, List<Action>> _undo = new(StringComparer.Ordinal);
+    private int _crashes;
 
     /// <summary>The value that <see cref="FreeBytes"/> reports.</summary>
     public long FreeBytes { get; set; } = long.MaxValue;
 
     /// <summary>The value that <see cref="CapacityBytes"/> reports: 0, unless a test wants the disk to be nearly full.</summary>
     public long CapacityBytes { get; set; }
+
+    public Guid Boot => new(_crashes + 1, 0, 0, new byte[8]);
 
     public IDiskFile Open(string path, bool create = false)
     {
@@ -132,6 +135,7 @@ public sealed class MemoryDisk(bool tracksCrash = false) : IDisk
         ArgumentNullException.ThrowIfNull(random);
         lock (_gate)
         {
+            _crashes++;
             foreach (var undo in _undo.Values)
             {
                 for (var lost = random.Next(undo.Count + 1); lost > 0; lost--)

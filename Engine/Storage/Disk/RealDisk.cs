@@ -9,6 +9,7 @@ public sealed class RealDisk : IDisk
     public const string PortableVariable = "BAYOU_PORTABLE_DISK";
 
     private const string LockName = "LOCK";
+    private const string BootFile = "/proc/sys/kernel/random/boot_id";
 
     private static readonly SystemCalls Calls = SystemCalls.Current;
 
@@ -86,6 +87,8 @@ public sealed class RealDisk : IDisk
     public long FreeBytes => Calls.Measure(_root).FreeBytes;
 
     public long CapacityBytes => Calls.Measure(_root).CapacityBytes;
+
+    public Guid Boot { get; } = File.Exists(BootFile) && Guid.TryParse(File.ReadAllText(BootFile), out var boot) ? boot : Guid.Empty;
 
     public IDiskFile Open(string path, bool create = false) => Open(path, create, _written, owner: null);
 

@@ -71,6 +71,9 @@ internal sealed class JournalReplay
         }
     }
 
+    /// <inheritdoc cref="GroupReplay.TryContinue"/>
+    public bool TryContinue(GroupId group, in JournalEntry entry) => _groups.TryGetValue(group, out var replay) && replay.TryContinue(entry);
+
     /// <summary>Accounts for a lost write that is known from its batch's directory.</summary>
     public void Lose(in DirectoryEntry write)
     {

@@ -3,6 +3,7 @@ using Bayou.Storage.Checkpoints;
 using Bayou.Storage.Identity;
 using Bayou.Storage.Journal;
 using Bayou.Storage.Segments;
+using Bayou.Storage.Unsynced;
 
 namespace Bayou.Storage.Recovery;
 
@@ -28,6 +29,12 @@ internal sealed class StoreRecovery
         foreach (var (group, replay) in _replay.Groups)
         {
             replay.FollowReferences(reference => frames.Follow(group, reference));
+        }
+
+        Unsynced = new UnsyncedRemains(disk);
+        Unsynced.Replay(_replay, JournalLayout.SiloSeed(identity.Identity.Silo));
+        foreach (var (group, replay) in _replay.Groups)
+        {
             Groups.Add(Recover(replay));
             Channels.Add(group, new RecoveredChannel(replay.Channel, FindDamage(group, replay.Channel)));
         }
@@ -38,6 +45,8 @@ internal sealed class StoreRecovery
     public CheckpointFile CheckpointFile { get; }
 
     public CheckpointImage Checkpoint { get; }
+
+    public UnsyncedRemains Unsynced { get; }
 
     /// <summary>Where the journal goes on: the beginning of a file.</summary>
     public JournalPosition Position { get; }

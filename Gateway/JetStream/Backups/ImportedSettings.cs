@@ -93,11 +93,6 @@ public static class ImportedSettings
             yield return "compression applies to new messages only; those that are taken over are stored uncompressed";
         }
 
-        if (config.PersistMode is not null)
-        {
-            yield return "persist_mode has no effect: every message is synced before it is acknowledged";
-        }
-
         if (config.Placement?.Tags is not null)
         {
             yield return "its replicas are placed without regard to its tags";

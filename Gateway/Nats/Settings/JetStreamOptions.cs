@@ -33,6 +33,9 @@ public sealed record JetStreamOptions
     /// <summary>Cipher for payload encryption (<c>cipher</c>); null for the default.</summary>
     public CipherKind? EncryptionCipher { get; init; }
 
+    /// <summary>Whether even streams that ask for speed are synced before they acknowledge (<c>sync_interval: always</c>). Default false.</summary>
+    public bool SyncsAlways { get; init; }
+
     /// <summary>Whether a request is refused if an unknown field of it has a value (<c>strict</c>). Default true.</summary>
     public bool IsStrict { get; init; } = true;
 

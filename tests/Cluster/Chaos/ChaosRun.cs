@@ -145,7 +145,10 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
         foreach (var workload in _workloads)
         {
             await workload.StartAsync(
-                new Surroundings(cluster, _tally, _history, _history.Names.AddChannel(workload.Name), MayBeAlone: !fault.LosesData),
+                new Surroundings(cluster, _tally, _history, _history.Names.AddChannel(workload.Name), MayBeAlone: !fault.LosesData)
+                {
+                    CutsPower = fault.Scope == FaultScope.Disks,
+                },
                 new Random(_random.Next()));
         }
     }

@@ -49,12 +49,15 @@ internal static class Client
                 return message;
             }
 
-            // Bayou names the level of its API, as later versions do, and may just be slow.
+            // Any other server may just be slow.
             await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
-            var isCurrent = (await client.AskJetStreamAsync("INFO")).GetProperty("api").Number("level") > 0;
-            return await inbox.NextOrNullAsync(isCurrent ? Timeouts.Long : Timeouts.Silence);
+            return await inbox.NextOrNullAsync(await client.IsCurrentAsync() ? Timeouts.Long : Timeouts.Silence);
         }
     }
+
+    /// <summary>Whether the server is Bayou, or nats-server from 2.11 on: they name the level of their API.</summary>
+    public static async Task<bool> IsCurrentAsync(this NatsConnection client) =>
+        (await client.AskJetStreamAsync("INFO")).GetProperty("api").Number("level") > 0;
 
     /// <summary>Sends an ack of any kind, and waits until the server has it.</summary>
     public static Task AnswerAsync(this NatsConnection client, NatsMessage delivery, string answer) =>

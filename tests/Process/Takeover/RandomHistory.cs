@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Bayou.TestKit.Nats;
+using Xunit;
 
 namespace Bayou.ProcessTests.Takeover;
 
@@ -78,15 +79,23 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
             seen.Add($"{name} {Show(config, "subjects", "retention", "discard", "storage", "max_msgs", "max_bytes", "max_age", "duplicate_window")}");
             seen.Add($"{name} {Show(config, "max_msgs_per_subject", "allow_rollup_hdrs", "num_replicas")}");
             seen.Add($"{name} {Show(state, "messages", "first_seq", "last_seq", "num_subjects", "consumer_count")}");
-            seen.AddRange(state.TryGetProperty("subjects", out var subjects) ? subjects.EnumerateObject().Select(static one => $"{one}").Order() : []);
+            var counted = new SortedDictionary<string, long>(StringComparer.Ordinal);
             for (var sequence = 1; sequence <= state.Number("last_seq"); sequence++)
             {
                 var answer = await client.RequestAsync($"$JS.API.STREAM.MSG.GET.{name}", JsonSerializer.SerializeToUtf8Bytes(new { seq = sequence }));
                 if (JsonElement.Parse(answer.Payload).TryGetProperty("message", out var message))
                 {
                     seen.Add($"{name} {TimeOf(message, "time")} {Show(message, "seq", "subject", "hdrs", "data")}");
+                    var subject = message.GetProperty("subject").GetString()!;
+                    counted[subject] = counted.GetValueOrDefault(subject) + 1;
                     await RepeatAsync(client, name, message, seen);
                 }
+            }
+
+            // After a restart nats-server 2.10 may count other messages for a subject than it has.
+            if (await client.IsCurrentAsync())
+            {
+                Assert.Equal(counted, state.TryGetProperty("subjects", out var subjects) ? subjects.Deserialize<SortedDictionary<string, long>>()! : []);
             }
         }
 

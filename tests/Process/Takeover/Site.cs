@@ -20,6 +20,8 @@ internal sealed class Site : IDisposable
 
     public int Port => _launch.Port;
 
+    public int MonitoringPort => _launch.MonitoringPort;
+
     public string Configuration => _launch.ConfigurationFile!;
 
     /// <summary>The <c>store_dir</c>.</summary>

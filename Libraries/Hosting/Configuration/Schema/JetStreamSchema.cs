@@ -52,7 +52,7 @@ internal static class JetStreamSchema
             .Means("Directory of the store, unless `streaming.dir` names one or `./bayou-data` exists."),
         Option.Checked<JetStreamOptions>("max_mem", OptionType.Any, (j, value, entry, reader) => j with { MaxMemoryBytes = ReadSize(value, entry, reader) })
             .Or("max_mem_store", "max_memory_store")
-            .Means("The same as `max_file` for streams with memory storage, which are stored like all others.")
+            .Means("The same as `max_file` for streams with memory storage, which are on disk too.")
             .Reloads("Gateway.JetStream.MaxMemoryBytes", "JetStream max_mem_store"),
         Option.Checked<JetStreamOptions>("max_file", OptionType.Any, (j, value, entry, reader) => j with { MaxFileBytes = ReadSize(value, entry, reader) })
             .Or("max_file_store")
@@ -64,10 +64,11 @@ internal static class JetStreamSchema
             .Means("Refuse a request if an unknown field of it has a value. `false` ignores such fields.", "true"),
         Option.Block<JetStreamOptions>("limits", Limits, (j, entry, reader) => j with { Limits = reader.ReadBlock(Limits, entry, "limits", j.Limits) })
             .Means("Limits for the settings of streams and consumers."),
-
-        // Any interval is satisfied: a message is on disk before it is acknowledged.
-        Option.Checked<JetStreamOptions>("sync_interval", OptionType.Any, (j, _, _, _) => j).Or("sync")
-            .Means("No effect: every message is synced before it is acknowledged."),
+        Option.Checked<JetStreamOptions>("sync_interval", OptionType.Any, (j, value, _, _) => j with
+        {
+            SyncsAlways = value is ConfigString { Text: var text } && text.Equals("always", StringComparison.OrdinalIgnoreCase),
+        }).Or("sync")
+            .Means("`always` also syncs [streams that ask for speed](../programs/speed.md) before they acknowledge. A duration has no effect."),
         Option.String<JetStreamOptions>("encryption_key", (j, value) => j with { EncryptionKey = value }).Or("key", "ek")
             .Means("The same as `streaming.encryption_key`, for a configuration without that.").Secret("Gateway.JetStream.EncryptionKey"),
         Option.Checked<JetStreamOptions>("cipher", OptionType.String, SetCipher)

@@ -23,6 +23,9 @@ internal sealed record Surroundings(ChaosCluster Cluster, Tally Tally, ChaosHist
     /// <summary>The pause before each request. Without one the clients keep the servers as busy as they can.</summary>
     public TimeSpan Pace { get; init; }
 
+    /// <summary>Whether machines lose what they have not synced.</summary>
+    public bool CutsPower { get; init; }
+
     public Calm Calm => History.Calm;
 
     public IReadOnlyList<IPEndPoint> Servers(int first) => Cluster.Servers(first);

@@ -19,7 +19,7 @@ internal abstract class Workload(string name) : IAsyncDisposable
     public static Workload[] OneOfEach() =>
     [
         new ReaderWorkload(), new QueueWorkload(), new OrderedWorkload(), new KeyWorkload(), new ObjectWorkload(), new SnapshotWorkload(), new BackupWorkload(),
-        new TimerWorkload(), new KeyOrderWorkload(),
+        new TimerWorkload(), new KeyOrderWorkload(), new QuickStreamWorkload(),
     ];
 
     /// <summary>Connects to all servers, which must be there, and begins.</summary>
