@@ -118,10 +118,13 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
 
     /// <summary>
-    /// Pulls and acks go through the grain, so that they stay in order with the client's other requests, such as one for the consumer's figures. While a silo
-    /// is being replaced they go over a link.
+    /// A consumer that is served in this process gets pulls and acks at once. For any other they go through the grain, so that they stay in order with the
+    /// client's other requests, such as one for the consumer's figures. While a silo is being replaced they go over a link.
     /// </summary>
-    private Task<bool> AskConsumerAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => CallAsync(channel, async () =>
+    private async Task<bool> AskConsumerAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> directly) =>
+        (locals.Find(channel) is { HoldsLease: true } && await directly()) || await AskGrainAsync(channel, byGrain, directly);
+
+    private Task<bool> AskGrainAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => CallAsync(channel, async () =>
     {
         try
         {

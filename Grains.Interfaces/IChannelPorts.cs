@@ -53,6 +53,9 @@ public interface IChannelPorts
 /// <summary>A channel with a replica in this process, for the gateway in the same process.</summary>
 public interface IChannelPort
 {
+    /// <summary>Whether this process is sure to lead the channel.</summary>
+    bool HoldsLease => false;
+
     /// <summary>
     /// Queues a record batch under the rules of <see cref="IChannelGrain.PublishAsync"/>. Processing may wait for <see cref="Run"/>, which must be called
     /// outside any lock. If the replica leads, continuations run on its worker.

@@ -18,7 +18,9 @@ public sealed class ChannelLogReader : IBatchReader
     private readonly SegmentServices _services;
     private readonly SegmentCursor _cursor;
     private readonly bool _withTrimmed;
-    private readonly RecordBatch[] _recent = new RecordBatch[RunLength];
+
+    /// <summary>Grows up to <see cref="RunLength"/> with its use, since most readers wait for single batches.</summary>
+    private RecordBatch[] _recent = [];
     private RecordBatch[] _run = [];
 
     /// <summary>Last sequence covered by the packed frame that the current run came from; 0 for any other run.</summary>
@@ -151,6 +153,11 @@ public sealed class ChannelLogReader : IBatchReader
     private bool Advance()
     {
         var before = _segment;
+        if (_recent.Length < RunLength && _runCount >= _recent.Length)
+        {
+            _recent = new RecordBatch[_recent.Length == 0 ? 2 : RunLength];
+        }
+
         var step = _log.Step(ref _wanted, _recent, before, _cursor.Offset, _withTrimmed);
         (_run, _runAt, _runCount, _runLast) = (_recent, 0, step.RunCount, 0);
         _segment = step.Segment;

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>
 /// Order by key. The plan knows only the messages that were delivered, and the <see cref="KeyOrder"/> those that were passed over. In the log both are pending,
-/// and the delivered ones have a count of failed deliveries, which may be 0.
+/// and those that have been delivered for a moment have a count of failed deliveries, which may be 0.
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
@@ -94,6 +94,11 @@ internal sealed partial class ConsumerDelivery
                 break;
             }
         }
+
+        if (order.WaitingCount == 0)
+        {
+            _keys!.Messages.Forget();
+        }
     }
 
     private bool TryWriteReady(KeyOrder order, ulong sequence, long now, ref int bytes)
@@ -119,12 +124,12 @@ internal sealed partial class ConsumerDelivery
     private bool TryWriteOrHold(KeyOrder order, ulong sequence, long now, ref int bytes)
     {
         var isInherited = sequence <= _plan.LastSent;
-        if (!TryRead(_reader, sequence, out var record))
+        if (!TryRead(_keys!.Messages, sequence, out var record))
         {
             Pass(sequence);
             End(sequence);
         }
-        else if (_keys!.HashOf(record) is var key && !order.IsBusy(key))
+        else if (_keys.HashOf(record) is var key && !order.IsBusy(key))
         {
             var deliveries = isInherited ? 2 : _plan.DeliveriesOf(sequence);
             if (HasToWait(record, now) || !TryWrite(record, deliveries, order.WaitingCount - (isInherited ? 1U : 0), now, ref bytes))

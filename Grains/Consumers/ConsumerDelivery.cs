@@ -655,9 +655,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         {
             Progress?.Acknowledge(new SequenceRange(sequence, sequence));
         }
-        else if (_order is not null)
+        else if (_order is not null && Progress is not null)
         {
-            _plan.Failed.NoteSent(sequence);
+            _plan.NoteSentLater(sequence);
         }
 
         return true;

@@ -27,6 +27,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Pending messages by their sequence.</summary>
     private readonly Ranking<ulong> _sequences;
     private readonly List<ulong> _givenUp = [];
+    private readonly List<ulong> _unnoted = [];
     private readonly ulong _inheritedFloor;
     private ConsumerSettings _settings;
     private ChannelPolicy _policy;
@@ -209,6 +210,22 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         var first = _pending.TryGet(sequence, out var before) && before.FirstNumber > 0 ? before.FirstNumber : Deliveries;
         Keep(sequence, new Sent { Deliveries = deliveries, FirstNumber = first, Number = Deliveries, SentAt = now, DueAt = now + WaitAfter(deliveries) });
         return false;
+    }
+
+    /// <summary>Has the log show that a message was delivered, if it is still pending at the next <see cref="CatchUp"/>. Most are acknowledged by then.</summary>
+    public void NoteSentLater(ulong sequence) => _unnoted.Add(sequence);
+
+    public void CatchUp()
+    {
+        foreach (var sequence in _unnoted)
+        {
+            if (_pending.Contains(sequence))
+            {
+                Failed.NoteSent(sequence);
+            }
+        }
+
+        _unnoted.Clear();
     }
 
     /// <summary>Marks a message after <see cref="LastSent"/> as sent by an earlier leader, and queues it for redelivery.</summary>

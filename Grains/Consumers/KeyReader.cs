@@ -14,10 +14,13 @@ internal sealed class KeyReader(IChannelView channel, string orderBy) : IDisposa
 {
     private const int MaxShownBytes = 256;
 
+    /// <summary>Most held messages are wanted a moment after they were passed over. Their batches are kept, so that they are not expanded again.</summary>
+    private const int KeptBytes = 512 << 10;
+
     private readonly MessageKey? _key = MessageKey.Parse(orderBy);
 
-    /// <summary>Reads messages out of their order, so that the delivery's own reader keeps its place.</summary>
-    public RecordReader Messages { get; } = new(channel.OpenReader());
+    /// <summary>Reads messages in any order.</summary>
+    public RecordReader Messages { get; } = new(channel.OpenReader(), KeptBytes);
 
     /// <summary>The hash of a message's key. Two keys with the same hash only wait for each other.</summary>
     public ulong HashOf(in Record message) => _key is null ? message.Sequence : XxHash3.HashToUInt64(_key.Find(message, channel.Subjects, channel.Encryption));

@@ -110,7 +110,11 @@ internal sealed class ProgressReporter
     }
 
     /// <summary>Reports all progress and reserves nothing further, for when the last member may be leaving.</summary>
-    public Task FlushAsync() => _underWay = ReportAfterAsync(_underWay, mustReserve: false, isLast: true);
+    public Task FlushAsync()
+    {
+        _plan.CatchUp();
+        return _underWay = ReportAfterAsync(_underWay, mustReserve: false, isLast: true);
+    }
 
     /// <summary>Flushes, and then stops reporting for good.</summary>
     public async Task EndAsync()
@@ -145,6 +149,7 @@ internal sealed class ProgressReporter
     private void OnDue()
     {
         _dueIn = null;
+        _plan.CatchUp();
         if (_plan.CountTo(_channel.LastSequence) == 0)
         {
             _stride = 0;
@@ -256,4 +261,9 @@ internal interface IDeliveryProgress
 
     /// <summary>The sequence reached after delivering <c>count</c> more messages.</summary>
     ulong Ahead(ulong count) => LastSent + count;
+
+    /// <summary>Adds to <see cref="Failed"/> what only the regular reports have to tell, and those that others wait for need not.</summary>
+    void CatchUp()
+    {
+    }
 }

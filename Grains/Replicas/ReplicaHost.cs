@@ -203,12 +203,14 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     Task<bool> IChannelPorts.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
 
     Task<bool> IChannelPorts.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
-        _channels.PlacementOf(channel) is { } placement
+        TryAskHere(channel, consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed))
+        ?? (_channels.PlacementOf(channel) is { } placement
             ? Subscriptions.TryAcknowledgeAsync(placement.Group, consumer, acks, isConfirmed)
-            : Task.FromResult(false);
+            : Task.FromResult(false));
 
     Task<bool> IChannelPorts.TryPullAsync(ChannelName channel, string consumer, PullOrder order) =>
-        _channels.PlacementOf(channel) is { } placement ? Subscriptions.TryPullAsync(placement.Group, consumer, order) : Task.FromResult(false);
+        TryAskHere(channel, consumer, delivery => delivery.PullAsync(order))
+        ?? (_channels.PlacementOf(channel) is { } placement ? Subscriptions.TryPullAsync(placement.Group, consumer, order) : Task.FromResult(false));
 
     async Task<PublishResult?> IChannelPorts.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
         ? await _channels.Forwarder.TryForwardAsync(_channels, group, WorkerOf(group), batch)
@@ -408,6 +410,10 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             Reason = ReplicaUnavailability.NotLeader,
             Leader = _channels.LeaderCandidates(placement).FirstOrDefault(),
         };
+
+    /// <summary>Null unless this silo is sure to lead the channel.</summary>
+    private Task<bool>? TryAskHere(ChannelName channel, string consumer, Func<ConsumerDelivery, Task<bool>> ask) =>
+        FindChannel(channel) is { HoldsLease: true } here ? Subscriptions.Server?.TryAskAsync(here.Group, consumer, ask) : null;
 
     private ReplicaWorker WorkerOf(GroupId group) => _workers[group.Value % (ulong)_workers.Length];
 

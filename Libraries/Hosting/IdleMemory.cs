@@ -31,6 +31,8 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
+    private readonly ProgramPages _program = new();
+
     /// <summary>Full collections up to the last <see cref="Sweep"/>.</summary>
     private int _collections;
 
@@ -40,7 +42,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
-        var (allocated, settled, steps) = (0L, 0L, 0);
+        var (allocated, settled, steps) = (GC.GetTotalAllocatedBytes(), 0L, 0);
         for (var tick = 1L; await timer.WaitForNextTickAsync(stoppingToken); tick++)
         {
             if (tick % CacheIntervals == 0)
@@ -59,6 +61,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             {
                 store?.ReleaseCache();
                 buffers.Release();
+                _program.Look();
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
             else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
@@ -66,6 +69,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
                 // Compacts twice after work, since the grains and caches of finished work are released within half a minute.
                 TryCompact();
                 TrimNativeMemory();
+                _program.Release();
                 settled = Environment.WorkingSet;
             }
         }

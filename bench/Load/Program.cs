@@ -13,6 +13,7 @@ foreach (var command in new[]
     {
         CompareVerb.Create(), DiskVerb.Create(), ConnectVerb.Create(), ChannelsVerb.Create(), StreamsVerb.Create(), KeysVerb.Create(),
         FirstGetVerb.Create(), FirstRequestsVerb.Create(), RedeliveryVerb.Create(), DevicesVerb.Create(), OrderVerb.Create(), LeavesVerb.Create(),
+        TableVerb.Create(),
     })
 {
     root.Subcommands.Add(command);

@@ -16,20 +16,30 @@ public sealed class JetStreamApi
         connection.Subscribe(_inbox);
     }
 
-    public void CreateStream(string name, string subject, JetStreamSettings settings) => Request($"STREAM.CREATE.{name}", new JsonObject
+    public void CreateStream(string name, string subject, JetStreamSettings settings)
     {
-        ["name"] = name,
-        ["subjects"] = new JsonArray(subject),
-        ["retention"] = "limits",
-        ["storage"] = settings.Storage,
-        ["num_replicas"] = settings.Replicas,
-        ["compression"] = settings.IsCompressed ? "s2" : "none",
-        ["discard"] = "old",
-        ["max_consumers"] = -1,
-        ["max_msgs"] = -1,
-        ["max_bytes"] = -1,
-        ["max_msg_size"] = -1,
-    });
+        var config = new JsonObject
+        {
+            ["name"] = name,
+            ["subjects"] = new JsonArray(subject),
+            ["retention"] = "limits",
+            ["storage"] = settings.Storage,
+            ["num_replicas"] = settings.Replicas,
+            ["compression"] = settings.IsCompressed ? "s2" : "none",
+            ["discard"] = "old",
+            ["max_consumers"] = -1,
+            ["max_msgs"] = -1,
+            ["max_bytes"] = -1,
+            ["max_msg_size"] = -1,
+        };
+        if (settings.IsAsync)
+        {
+            // Older servers refuse the field.
+            config["persist_mode"] = "async";
+        }
+
+        Request($"STREAM.CREATE.{name}", config);
+    }
 
     /// <summary>Creates a key-value bucket with one value for each key, in the words of clients.</summary>
     public void CreateBucket(string stream, string subject, string storage, int replicas) => Request($"STREAM.CREATE.{stream}", new JsonObject

@@ -13,6 +13,8 @@ public sealed class JetStreamOptions
 
     public Option<bool> Compress { get; } = new("--compress") { Description = "Create the stream with \"compression\": \"s2\"" };
 
+    public Option<bool> Async { get; } = new("--async") { Description = "Create the stream with \"persist_mode\": \"async\"" };
+
     public Option<bool> Pull { get; } = new("--pull") { Description = "Pull consumers instead of push" };
 
     public Option<int> PullBatch { get; } =
@@ -21,7 +23,10 @@ public sealed class JetStreamOptions
     public Func<Crew, IDurableLog> Bind(ParseResult parse, int maxInFlight)
     {
         var settings = new JetStreamSettings(
-            parse.GetRequiredValue(Storage), parse.GetValue(Replicas), maxInFlight, parse.GetValue(Pull), parse.GetValue(PullBatch), parse.GetValue(Compress));
+            parse.GetRequiredValue(Storage), parse.GetValue(Replicas), maxInFlight, parse.GetValue(Pull), parse.GetValue(PullBatch), parse.GetValue(Compress))
+        {
+            IsAsync = parse.GetValue(Async),
+        };
         return crew => new JetStreamStream(crew, settings);
     }
 }

@@ -7,4 +7,8 @@ namespace Bayou.Load.JetStream;
 /// <param name="IsPull">Pull consumer instead of push.</param>
 /// <param name="PullBatch">Messages asked for ahead by a pull consumer.</param>
 /// <param name="IsCompressed">Whether the stream asks for compression.</param>
-public sealed record JetStreamSettings(string Storage, int Replicas, int MaxInFlight, bool IsPull, int PullBatch, bool IsCompressed);
+public sealed record JetStreamSettings(string Storage, int Replicas, int MaxInFlight, bool IsPull, int PullBatch, bool IsCompressed)
+{
+    /// <summary>Whether the stream asks for <c>persist_mode: async</c>.</summary>
+    public bool IsAsync { get; init; }
+}

@@ -20,6 +20,9 @@ public sealed class ServerProcesses(IReadOnlyList<int> processIds)
     /// <summary>Resident memory of all processes, in bytes.</summary>
     public long ResidentBytes() => Sum(static process => process.WorkingSet64);
 
+    /// <summary>The part of that which is not read from files, on Linux.</summary>
+    public long PrivateBytes() => processIds.Sum(static id => FieldOf($"/proc/{id}/status", "RssAnon:") << 10);
+
     private long? SumOfIo(string field)
     {
         try

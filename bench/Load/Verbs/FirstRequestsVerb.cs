@@ -22,6 +22,7 @@ public sealed class FirstRequestsVerb
     private readonly Table _table = new(["request", "first, ms", "tenth, ms", "ratio"]);
     private readonly string _inbox = UniqueName.Inbox();
     private readonly string _prefix = "load-" + UniqueName.Token();
+    private double _slowest;
 
     public static Command Create()
     {
@@ -34,22 +35,33 @@ public sealed class FirstRequestsVerb
         return command;
     }
 
+    /// <summary>Milliseconds of the slowest among the first requests of JetStream.</summary>
+    public static double TimeSlowest(ServerUrl server)
+    {
+        var verb = new FirstRequestsVerb();
+        verb.TimeAll(server, cluster: null);
+        return verb._slowest;
+    }
+
     private int Execute(ParseResult parse)
     {
-        var server = ServerUrl.Parse(parse.GetRequiredValue(_server));
+        TimeAll(ServerUrl.Parse(parse.GetRequiredValue(_server)), parse.GetValue(_cluster));
+        _table.Print(Console.Out);
+        return 0;
+    }
+
+    private void TimeAll(ServerUrl server, string? cluster)
+    {
         using var connection = NatsConnection.Open(server, "load-first-requests", Timeout);
         connection.Subscribe(_inbox);
 
         // A message to itself compiles this tool's own code, which would otherwise count for the first request.
         Time(connection, _inbox, Encoding.UTF8.GetBytes(Payload), out _);
         TimeJetStream(connection);
-        if (parse.GetValue(_cluster) is { } cluster)
+        if (cluster is not null)
         {
             TimeStan(connection, server, cluster);
         }
-
-        _table.Print(Console.Out);
-        return 0;
     }
 
     private void TimeJetStream(NatsConnection connection)
@@ -100,6 +112,7 @@ public sealed class FirstRequestsVerb
             check(answer);
         }
 
+        _slowest = Math.Max(_slowest, times[0]);
         _table.Add([kind, $"{times[0]:F1}", $"{times[^1]:F1}", $"{times[0] / times[^1]:F1}"]);
     }
 

@@ -1,0 +1,163 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using Bayou.Load.Nats;
+using Bayou.Load.Reporting;
+using Bayou.Load.Scenarios;
+
+namespace Bayou.Load.SideBySide;
+
+/// <summary>One server or a cluster with JetStream, of any program that reads nats-server's configuration, in a temporary folder.</summary>
+public sealed partial class Servers : IDisposable
+{
+    private const int Terminate = 15;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+
+    private readonly HttpClient _http = new();
+    private readonly string _folder = Directory.CreateTempSubdirectory("bayou-load-").FullName;
+    private readonly (int Client, int Monitoring, int Route)[] _ports;
+    private readonly Process?[] _processes;
+    private readonly string _program;
+
+    private Servers(string program, int count, string settings)
+    {
+        (_program, _processes) = (program, new Process?[count]);
+        _ports = [.. FindPorts(3 * count).Chunk(3).Select(static ports => (ports[0], ports[1], ports[2]))];
+        var routes = string.Join(", ", _ports.Select(static ports => $"\"nats://127.0.0.1:{ports.Route}\""));
+        foreach (var (server, ports) in _ports.Index())
+        {
+            File.WriteAllText(PathOf(server, "conf"), $$"""
+                server_name: s{{server}}
+                listen: "127.0.0.1:{{ports.Client}}"
+                http: "127.0.0.1:{{ports.Monitoring}}"
+                log_file: "{{PathOf(server, "log")}}"
+                jetstream { store_dir: "{{PathOf(server, "data")}}" }
+                {{(count > 1 ? $"cluster {{ name: load, listen: \"127.0.0.1:{ports.Route}\", routes: [{routes}] }}" : "")}}
+                {{settings}}
+                """);
+        }
+    }
+
+    public ServerUrl Url => new("127.0.0.1", _ports[0].Client, User: null, Password: null);
+
+    public ServerProcesses Processes => new([.. _processes.OfType<Process>().Select(static process => process.Id)]);
+
+    public RunContext Context => new(Url, Processes, new ProgressLine(true));
+
+    /// <summary>Starts the servers, and waits until all are healthy.</summary>
+    public static Servers Start(string program, int count = 1, string settings = "")
+    {
+        var servers = new Servers(program, count, settings);
+        try
+        {
+            servers.BeginAll();
+            servers.Until("healthy", () => Enumerable.Range(0, count).All(servers.IsHealthy));
+            return servers;
+        }
+        catch
+        {
+            servers.Dispose();
+            throw;
+        }
+    }
+
+    public void BeginAll()
+    {
+        for (var server = 0; server < _processes.Length; server++)
+        {
+            Begin(server);
+        }
+    }
+
+    /// <summary>Kills a server, and starts it again without its data.</summary>
+    public void Replace(int server)
+    {
+        Kill(server);
+        Directory.Delete(PathOf(server, "data"), recursive: true);
+        Begin(server);
+    }
+
+    /// <summary>Stops all servers in order.</summary>
+    public void StopAll()
+    {
+        var running = _processes.OfType<Process>().ToList();
+        running.ForEach(static process => _ = Signal(process.Id, Terminate));
+        running.ForEach(static process => process.WaitForExit(Limit));
+        KillAll();
+    }
+
+    public bool IsHealthy(int server) => Read(server, "healthz") is not null;
+
+    /// <summary>The messages in all replicas of a server.</summary>
+    public long CountMessages(int server) => (long?)Read(server, "jsz")?["messages"] ?? 0;
+
+    public void Until(string what, Func<bool> isSo)
+    {
+        for (var begun = Stopwatch.GetTimestamp(); !isSo(); Thread.Sleep(20))
+        {
+            if (Stopwatch.GetElapsedTime(begun) > Limit || Array.Exists(_processes, static process => process is { HasExited: true }))
+            {
+                var log = File.Exists(PathOf(0, "log")) ? string.Join('\n', File.ReadLines(PathOf(0, "log")).TakeLast(5)) : "";
+                throw new LoadException($"{_program} has ended, or is not {what} after {Limit.TotalMinutes} minutes.\n{log}");
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        KillAll();
+        _http.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static List<int> FindPorts(int count)
+    {
+        var listeners = Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0)).ToList();
+        listeners.ForEach(static listener => listener.Start());
+        var ports = listeners.ConvertAll(static listener => ((IPEndPoint)listener.LocalEndpoint).Port);
+        listeners.ForEach(static listener => listener.Dispose());
+        return ports;
+    }
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int Signal(int process, int signal);
+
+    private string PathOf(int server, string kind) => Path.Combine(_folder, $"s{server}.{kind}");
+
+    private void Begin(int server) =>
+        _processes[server] = Process.Start(new ProcessStartInfo(_program, ["-c", PathOf(server, "conf")]) { WorkingDirectory = _folder });
+
+    private void KillAll()
+    {
+        for (var server = 0; server < _processes.Length; server++)
+        {
+            Kill(server);
+        }
+    }
+
+    private void Kill(int server)
+    {
+        using var process = _processes[server];
+        _processes[server] = null;
+        process?.Kill();
+        process?.WaitForExit();
+    }
+
+    /// <summary>A monitoring page; null while the server does not listen, or answers with an error.</summary>
+    private JsonNode? Read(int server, string page)
+    {
+        try
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{_ports[server].Monitoring}/{page}");
+            using var response = _http.Send(request);
+            return response.IsSuccessStatusCode ? JsonNode.Parse(response.Content.ReadAsStream()) : null;
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+}
