@@ -73,7 +73,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             return PublishResult.Lost;
         }
 
-        LogAppendFailed(exception, channel.Shown);
+        LogAppendFailed(exception, channel.Described);
         return new PublishResult(0, Refusals.LeadershipLost);
     }
 
@@ -147,6 +147,6 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]
     private partial void LogSiloLost(Exception exception, ChannelName channel);
 
-    [LoggerMessage(3101, LogLevel.Error, "Publish to channel {Channel} failed without an answer")]
+    [LoggerMessage(3101, LogLevel.Error, "Publish to {Channel} failed without an answer")]
     private partial void LogAppendFailed(Exception exception, string channel);
 }

@@ -48,6 +48,12 @@ public static class FormatLevels
     /// <summary>Consumers that are ordered by key, or have dead letters.</summary>
     public const int KeysAndLetters = 4;
 
+    /// <summary>Replicas that are placed by zones, moved to tags, spread all at once, or whose move is taken back.</summary>
+    public const int Zones = 4;
+
+    /// <summary>An encryption key that was added to a running cluster, or has replaced another.</summary>
+    public const int KeyChanges = 4;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

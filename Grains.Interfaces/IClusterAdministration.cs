@@ -26,6 +26,9 @@ public interface IClusterAdministration
     /// <summary>Makes a node a full member: it stays in the cluster, may lead, and gets its share of the replicas.</summary>
     Task<AdminResult> AddAsync(string node, bool dryRun);
 
+    /// <summary>Spreads the replicas over the zones, and evenly over the nodes.</summary>
+    Task<AdminResult> BalanceAsync(bool dryRun);
+
     /// <summary>Moves a node's replicas to other nodes, then removes it from the cluster.</summary>
     Task<AdminResult> RemoveAsync(string node, bool dryRun);
 }

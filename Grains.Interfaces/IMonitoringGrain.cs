@@ -63,6 +63,10 @@ public interface ISiloGrain : IGrainWithStringKey
     [Alias("Transfer"), ResponseTimeout("00:00:05")]
     Task<bool> TransferAsync(ulong group, ulong target);
 
+    /// <summary>Facts about this silo's server. A released one does not know this call.</summary>
+    [Alias("DescribeServer"), ResponseTimeout("00:00:02")]
+    Task<ServerFacts> DescribeServerAsync();
+
     /// <summary>Makes this silo record its tags in the metadata; false if those have no leader. Needs <see cref="FormatLevels.Placement"/>.</summary>
     [Alias("TellTags"), ResponseTimeout("00:00:05")]
     Task<bool> TellTagsAsync();

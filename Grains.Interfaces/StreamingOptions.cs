@@ -76,6 +76,9 @@ public sealed record StreamingOptions
     /// </summary>
     public string EncryptionKey { get; init; } = "";
 
+    /// <summary>The key that <see cref="EncryptionKey"/> replaces (<c>prev_key</c>); empty for none, the default.</summary>
+    public string PreviousKey { get; init; } = "";
+
     /// <summary>Cipher for payloads (<c>encryption_cipher</c>). Default AES-256-GCM, where the system has it.</summary>
     public CipherKind EncryptionCipher { get; init; } = AesGcm.IsSupported ? CipherKind.Aes : CipherKind.ChaCha;
 
@@ -116,7 +119,7 @@ public sealed record StreamingOptions
     public bool Trace { get; init; }
 
     /// <summary>Creates the payload cipher; null without a key. Deliberately takes a moment.</summary>
-    public PayloadCipher? CreateCipher() => EncryptionKey.Length > 0 ? new PayloadCipher(EncryptionKey, EncryptionCipher) : null;
+    public PayloadCipher? CreateCipher() => EncryptionKey.Length > 0 ? new PayloadCipher(EncryptionKey, EncryptionCipher, PreviousKey) : null;
 
     /// <summary>Only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(StreamingOptions);

@@ -3,10 +3,12 @@ using Bayou.Grains.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
+using Bayou.Grains.Encryption;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
+using Bayou.Grains.Migration;
 using Bayou.Grains.Mirroring;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Placement;
@@ -99,6 +101,9 @@ public static class GrainServices
         services.AddSingleton<OldServer>();
         services.AddSingleton<StreamTakeover>();
         services.AddSingleton<IMirrorAdministration, MirrorAdministration>();
+        services.AddSingleton<IRestoreAdministration, RestoreAdministration>();
+        services.AddSingleton<IKeyAdministration, KeyCensus>();
+        services.AddSingleton<IBackupSource, BackupAdministration>();
         return services.AddSingleton<IBackupAdministration, BackupAdministration>();
     }
 

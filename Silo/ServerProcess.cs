@@ -41,6 +41,7 @@ internal static class ServerProcess
     {
         ProcessImage.AwaitPredecessor();
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
+        FatalLine.IsJson = options.Logging.IsJson;
         var source = new ConfigSource(options, files, reload);
         options = options with { Gateway = files.Apply(options.Gateway, out var tooFew) };
         ISiloStore? store;
@@ -59,7 +60,7 @@ internal static class ServerProcess
         }
         catch (Exception exception) when (exception is SourceException or IOException or UnauthorizedAccessException)
         {
-            return await FailAsync($"STREAM: Failed to start: {exception.Message}");
+            return Fail($"STREAM: Failed to start: {exception.Message}");
         }
 
         options = options with
@@ -79,7 +80,7 @@ internal static class ServerProcess
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The log is the one thing that is opened here.
-            return await FailAsync($"Cannot open the log: {exception.Message}");
+            return Fail($"Cannot open the log: {exception.Message}");
         }
 
         await using var server = built;
@@ -126,7 +127,7 @@ internal static class ServerProcess
         if (restart.IsCompleted && server.Services.GetService<IHostLifetime>() is not SignalLifetime { IsToldToEnd: true })
         {
             server.Services.FlushLogs();
-            return await FailAsync($"Restart failed: {ProcessImage.StartAnew(await restart)}");
+            return Fail($"Restart failed: {ProcessImage.StartAnew(await restart)}");
         }
 
         return isStopped ? 0 : Exit(server, exitCode: 0);
@@ -148,9 +149,9 @@ internal static class ServerProcess
     }
 
     /// <summary>Reports on standard error why the server does not start, since there is no log yet.</summary>
-    private static async Task<int> FailAsync(string reason)
+    private static int Fail(string reason)
     {
-        await Console.Error.WriteLineAsync($"[{Environment.ProcessId}] [FTL] {reason}");
+        FatalLine.Write(reason);
         return Failed;
     }
 
@@ -241,10 +242,10 @@ internal static class ServerProcess
     /// </summary>
     private static void Stop(Exception reason)
     {
-        Console.Error.WriteLine($"[{Environment.ProcessId}] [FTL] STREAM: {reason.Message}");
+        FatalLine.Write($"STREAM: {reason.Message}");
         if (reason is StoreInUseException or StoreRolledBackException)
         {
-            Console.Error.WriteLine($"[{Environment.ProcessId}] [FTL] STREAM: Restart failed: {ProcessImage.StartAnew()}");
+            FatalLine.Write($"STREAM: Restart failed: {ProcessImage.StartAnew()}");
         }
 
         Environment.FailFast(reason.Message, reason);

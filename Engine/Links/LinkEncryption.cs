@@ -10,13 +10,27 @@ namespace Bayou.Links;
 /// </param>
 public sealed record LinkEncryption(Func<SslServerAuthenticationOptions> Accept, Func<SslClientAuthenticationOptions> Call)
 {
+    /// <summary>The first byte of a TLS handshake, and of no greeting.</summary>
+    private const byte HandshakeMark = 0x16;
+
+    /// <summary>Whether a caller may do without TLS now. Default: never.</summary>
+    public Func<bool> AcceptsPlain { get; init; } = static () => false;
+
+    /// <summary>Whether calls go out without TLS now. Default: never.</summary>
+    public Func<bool> CallsPlain { get; init; } = static () => false;
+
     /// <summary>Opens the stream of an incoming connection, with TLS if configured. The stream owns the socket.</summary>
-    internal static Task<Stream> AcceptAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) =>
-        OpenAsync(socket, encryption is null ? null : secured => secured.AuthenticateAsServerAsync(encryption.Accept(), cancellation));
+    internal static async Task<Stream> AcceptAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation)
+    {
+        var first = new byte[1];
+        var isPlain = encryption is null
+            || (encryption.AcceptsPlain() && await socket.ReceiveAsync(first, SocketFlags.Peek, cancellation) > 0 && first[0] != HandshakeMark);
+        return await OpenAsync(socket, isPlain ? null : secured => secured.AuthenticateAsServerAsync(encryption!.Accept(), cancellation));
+    }
 
     /// <summary>Opens the stream of an outgoing connection, with TLS if configured. The stream owns the socket.</summary>
-    internal static Task<Stream> CallAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) =>
-        OpenAsync(socket, encryption is null ? null : secured => secured.AuthenticateAsClientAsync(encryption.Call(), cancellation));
+    internal static Task<Stream> CallAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) => OpenAsync(
+        socket, encryption is null || encryption.CallsPlain() ? null : secured => secured.AuthenticateAsClientAsync(encryption.Call(), cancellation));
 
     private static async Task<Stream> OpenAsync(Socket socket, Func<SslStream, Task>? handshake)
     {

@@ -30,7 +30,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     /// <summary>Appends a message, and encrypts what the store hides and is not encrypted yet.</summary>
     public void Add(in NewRecord message)
     {
-        var cipher = message.IsEncrypted ? null : _cipher;
+        var cipher = message.IsEncrypted || _cipher is not { IsEncrypting: true } ? null : _cipher;
         var headers = _cipher is null ? message.Headers : message.IsEncrypted ? encryption.SealAgain(message.Headers) : encryption.SealHeaders(message.Headers);
         var record = Begin(
             message.Subject, message.ReplyTo, message.MessageId, headers, message.Payload.Length + (cipher is null ? 0 : PayloadCipher.OverheadBytes),

@@ -25,7 +25,7 @@ public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, boo
     /// <summary>Returns headers in their stored form, encrypted if need be; valid until the next call on this thread.</summary>
     public ReadOnlySpan<byte> SealHeaders(ReadOnlySpan<byte> headers)
     {
-        if (cipher is null || headers.IsEmpty)
+        if (cipher is not { IsEncrypting: true } || headers.IsEmpty)
         {
             return headers;
         }
@@ -79,7 +79,7 @@ public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, boo
     /// <summary>Returns a counter's total as the log keeps it for the answer to its publisher.</summary>
     public string SealTotal(string total)
     {
-        if (cipher is null || !mayHide(HiddenPart.Counters))
+        if (cipher is not { IsEncrypting: true } || !mayHide(HiddenPart.Counters))
         {
             return total;
         }

@@ -22,7 +22,7 @@ public sealed class ReplicaUnavailableException : OrleansException
     }
 
     internal static ReplicaUnavailableException Ended(string channel) =>
-        new($"Channel {channel} has ended.") { Reason = ReplicaUnavailability.Ended };
+        new($"The {channel} has ended.") { Reason = ReplicaUnavailability.Ended };
 
     internal static ReplicaUnavailableException Stopped() => new("The group has stopped after a fault.") { Reason = ReplicaUnavailability.Stopped };
 

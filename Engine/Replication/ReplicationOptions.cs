@@ -6,6 +6,9 @@ public sealed record ReplicationOptions
     /// <summary>Replicas of a new channel, if there are enough silos. Default 3; 1, 3 or 5.</summary>
     public int Replicas { get; init; } = 3;
 
+    /// <summary>How the tags begin that name the zones of silos, in lower case. Default empty: there are no zones.</summary>
+    public string ZoneTag { get; init; } = "";
+
     /// <summary>The unit of time of consensus. Default 100 ms.</summary>
     public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -25,6 +25,25 @@ public sealed partial class SiloStore
     /// <inheritdoc />
     public bool IsShortOfSpace => _space.IsShort || _writer.IsOverBound;
 
+    /// <summary>Sums up the lengths of the store's files. Any thread; blocks on the disk.</summary>
+    public (long Messages, long Journal, long Ballast, long Other) MeasureFiles()
+    {
+        string[] others = ["CHECKPOINT.a", "CHECKPOINT.b", "IDENT.a", "IDENT.b", "import", "quarantine"];
+        return (Measure(SegmentKey.RootFolder), Measure(JournalLayout.FolderName), Measure(DiskSpace.BallastPath), others.Sum(Measure));
+
+        long Measure(string path) => _disk.LengthOf(path) is >= 0 and var length ? length : _disk.List(path).Sum(name => Measure($"{path}/{name}"));
+    }
+
+    /// <summary>Asks for a checkpoint that keeps no old journal files, if they take much space. For a store that is idle. Blocks on the disk.</summary>
+    public void ShrinkJournal()
+    {
+        if (_disk.List(JournalLayout.FolderName).Sum(name => _disk.LengthOf($"{JournalLayout.FolderName}/{name}")) > 2 * _options.JournalFillBytes)
+        {
+            Volatile.Write(ref _isJournalIdle, true);
+            AskForRoom();
+        }
+    }
+
     /// <summary>
     /// Confirms that the owner knows every group that this silo had, and has given a <see cref="GroupFault"/> to those that need one. Durable with the next
     /// checkpoint.

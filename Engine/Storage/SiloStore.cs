@@ -49,8 +49,9 @@ public sealed partial class SiloStore : ISiloStore
     /// <summary>Whether old journal files hold erased messages, of which no copy may stay.</summary>
     private bool _hasErased;
 
-    /// <summary>Whether the running checkpoint must delete the old journal files, because they hold erased messages.</summary>
+    /// <summary>Whether the running checkpoint must delete the old journal files, because they hold erased messages or are not needed for now.</summary>
     private bool _isErasing;
+    private bool _isJournalIdle;
     private bool _isBlank;
     private volatile bool _isAbandoned;
 
@@ -355,7 +356,7 @@ public sealed partial class SiloStore : ISiloStore
 
         Volatile.Write(ref _isRoomWanted, false);
         Volatile.Write(ref _replacedBytes, 0);
-        _isErasing = Interlocked.Exchange(ref _hasErased, false);
+        _isErasing = Interlocked.Exchange(ref _hasErased, false) | Interlocked.Exchange(ref _isJournalIdle, false);
         if (_isErasing)
         {
             // The next journal file must not reuse a spare, which may hold erased messages.

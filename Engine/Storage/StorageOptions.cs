@@ -71,8 +71,11 @@ public sealed record StorageOptions
     /// <summary>How much a reader of old messages fetches at a time, in bytes. Default 64 KiB, which stays out of the large object heap.</summary>
     public int ReadChunkBytes { get; init; } = 64 << 10;
 
-    /// <summary>Space kept in reserve for a full disk, in bytes, but no more than a hundredth of the disk; 0 for none. Default 256 MiB.</summary>
+    /// <summary>Space kept in reserve for a full disk, in bytes, at most; a small disk or limit gets less. 0 for none. Default 256 MiB.</summary>
     public long BallastBytes { get; init; } = 256 << 20;
+
+    /// <summary>The most that the store's owner lets it hold, in bytes; the reserve follows it. Default: no limit.</summary>
+    public long LimitBytes { get; init; } = long.MaxValue;
 
     /// <summary>
     /// <see cref="SiloStore.IsNearlyFull"/> is true when less than this percentage of the disk is free, or less than four times

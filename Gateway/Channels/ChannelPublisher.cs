@@ -303,7 +303,7 @@ public sealed partial class ChannelPublisher(
         catch (Exception exception)
         {
             // Only log it: the later batches must still be answered.
-            LogNotPassedOn(exception, channel.Shown);
+            LogNotPassedOn(exception, channel.Described);
         }
     }
 
@@ -313,7 +313,7 @@ public sealed partial class ChannelPublisher(
         PublishVerdict? error = result.Error is { } text ? Refusals.Read(text) with { IsInDoubt = result.IsInDoubt } : null;
         if (result.IsInDoubt && !_isInDoubt)
         {
-            LogInDoubt(channel.Shown);
+            LogInDoubt(channel.Described);
         }
 
         (_isRefused, _isInDoubt) = (error is not null, result.IsInDoubt);
@@ -392,7 +392,7 @@ public sealed partial class ChannelPublisher(
         catch (Exception exception)
         {
             // Only log it: the publishes must still be marked completed below, or callers that wait for them would hang.
-            LogNotPassedOn(exception, channel.Shown);
+            LogNotPassedOn(exception, channel.Described);
         }
 
         answers.Sender.OnPublishesCompleted(answers.Count);
@@ -490,7 +490,7 @@ public sealed partial class ChannelPublisher(
         }
     }
 
-    [LoggerMessage(3103, LogLevel.Error, "Publish acknowledgements of channel {Channel} could not be sent")]
+    [LoggerMessage(3103, LogLevel.Error, "Publish acknowledgements of {Channel} could not be sent")]
     private partial void LogNotPassedOn(Exception exception, string channel);
 
     [LoggerMessage(3121, LogLevel.Warning, "The leader of {Channel} was lost while publishes were under way: they may be stored or not")]

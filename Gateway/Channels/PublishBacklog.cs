@@ -74,9 +74,9 @@ public sealed partial class PublishBacklog
             (_warnedAt, _warnedCount) = (_time.GetTimestamp(), refused);
         }
 
-        LogRefused(channel.Shown, reason, news);
+        LogRefused(channel.Described, reason, news);
     }
 
-    [LoggerMessage(3105, LogLevel.Warning, "Publishes to channel {Channel} are refused: {Reason} ({Count} in all since the last such line)")]
+    [LoggerMessage(3105, LogLevel.Warning, "Publishes to {Channel} are refused: {Reason} ({Count} in all since the last such line)")]
     private partial void LogRefused(string channel, string reason, long count);
 }

@@ -347,7 +347,14 @@ public static class GatewayServices
 
         if (endpoints.Dashboard is { } dashboard)
         {
-            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new HandshakeLimiter(options).Hold).Use(DashboardConnection.Mark));
+            kestrel.Listen(dashboard, page =>
+            {
+                page.Use(room.Hold).Use(new HandshakeLimiter(options).Hold).Use(DashboardConnection.Mark);
+                if (options.DashboardTls is not null)
+                {
+                    page.UseTlsOfDashboard();
+                }
+            });
         }
     }
 }

@@ -58,6 +58,9 @@ public sealed record GroupSummary
     /// <summary>Whether a fault has stopped a replica of the group.</summary>
     public bool Stopped { get; init; }
 
+    /// <summary>The zones without which the group has no majority; null if there is none.</summary>
+    public IReadOnlyList<string>? FatalZones { get; init; }
+
     public IReadOnlyList<ReplicaSummary> Replicas { get; init; } = [];
 }
 
@@ -130,6 +133,12 @@ public sealed record SiloSummary
     public string? Address { get; init; }
 
     public required SiloState State { get; init; }
+
+    /// <summary>The tag that names the server's zone; null if it has none.</summary>
+    public string? Zone { get; init; }
+
+    /// <summary>The space that the server's store takes; null if it did not answer, or has no files.</summary>
+    public DiskUsage? Disk { get; init; }
 
     /// <summary>Whether the silo leads the metadata group.</summary>
     public bool MetadataLeader { get; init; }

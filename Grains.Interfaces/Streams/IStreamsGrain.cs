@@ -46,6 +46,10 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     [Alias("StepDown")]
     Task<string?> StepDownAsync(string? channel, string? successor);
 
+    /// <summary>The same to any server that has these tags.</summary>
+    [Alias("StepDownTo")]
+    Task<string?> StepDownToAsync(string? channel, string[] tags);
+
     /// <summary>The names of the cluster's servers.</summary>
     [Alias("ListServers")]
     Task<string[]> ListServersAsync();
@@ -53,6 +57,14 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// <summary>Begins to move a server's replica of a stream to another server. The old replica stays until the new one has everything.</summary>
     [Alias("MoveReplica")]
     Task<StreamChange> MoveReplicaAsync(string name, string server);
+
+    /// <summary>The same to a server that has these tags too. Without a server it is a replica on one that lacks them.</summary>
+    [Alias("MoveReplicaTo")]
+    Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags);
+
+    /// <summary>Takes back the moves of a stream whose new replicas have no vote yet. The answer has the stream's tags if its servers lack them now.</summary>
+    [Alias("CancelMove")]
+    Task<StreamChange> CancelMoveAsync(string name);
 
     /// <summary>Begins to move everything away from a server, which then leaves the cluster. Returns null, or the reason why it cannot.</summary>
     [Alias("RemoveServer")]
@@ -96,6 +108,12 @@ public enum StreamOutcome
 
     /// <summary>The server has no replica of the stream.</summary>
     NoReplicaThere,
+
+    /// <summary>Two replicas of the stream would share a zone.</summary>
+    NoZones,
+
+    /// <summary>No replica of the stream is on its way to another server.</summary>
+    NoMove,
 }
 
 /// <summary>Changes among the streams.</summary>

@@ -106,6 +106,20 @@ public sealed record StreamSettings
     /// <summary>Whether a backup is being restored into the stream, which gets its subjects and sources only at the end.</summary>
     public bool IsBeingRestored => this is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
 
+    /// <summary>The settings of this stream while its messages are restored.</summary>
+    public StreamSettings ForRestore() => new()
+    {
+        Name = Name,
+        Channel = Channel,
+        Replicas = Replicas,
+        Tags = Tags,
+        MaxMessagesPerSubject = MaxMessagesPerSubject,
+        DuplicateWindow = DuplicateWindow,
+        Created = Created,
+        Config = Config,
+        IsCapturing = IsCapturing,
+    };
+
     /// <summary>
     /// Whether the stream follows its namesake on the server that this one is to replace. Until that is finished only <see cref="Config"/> has its subjects,
     /// limits and origins, so that it holds just what the other one holds.

@@ -34,7 +34,7 @@ public sealed partial class ClusterAdministration
     private Change PlanRemoval(ClusterView known, ClusterSummary summary, SiloNumber silo)
     {
         var (node, isLost) = (known.NameOf(silo), !known.IsAlive(silo));
-        var command = new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } };
+        var command = host.Metadata.WithZones(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } });
         var after = known.Metadata.Preview(command, out var result);
         var losses = isLost ? RemovalCheck.LossesOf(silo, after, known, summary) : new([], [], []);
         if (known.Metadata.Silos.All[silo].IsLeaving && losses is { Emptied: [], Released: [] })

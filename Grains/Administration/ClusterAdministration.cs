@@ -50,7 +50,7 @@ public sealed partial class ClusterAdministration(
     {
         var entry = known.Metadata.Silos.All[silo];
         var staying = ClusterSummarizer.CountOnlyReplicas(known, silo) is > 0 and var count
-            ? $" Channels and streams that have their only replica there stay, and are away while it is: {count}."
+            ? $" What has its only replica there stays, and is away while it is: {count}."
             : "";
         return entry.IsDrained ? Change.None($"{node} is drained already.{staying}")
             : !known.Metadata.Silos.Active.Any(other => other != silo && known.IsAlive(other) && !known.Metadata.Silos.All[other].IsDrained)
@@ -61,7 +61,7 @@ public sealed partial class ClusterAdministration(
 
     public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, summary, silo) =>
     {
-        var command = new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } };
+        var command = host.Metadata.WithZones(new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } });
         var entry = known.Metadata.Silos.All[silo];
         var isNews = entry.IsDrained || entry.IsLeaving
             || PlacementDifference.Between(known.Metadata, known.Metadata.Preview(command, out _)).Count > 0;
@@ -85,7 +85,7 @@ public sealed partial class ClusterAdministration(
             return new AdminResult { Outcome = change.IsRefused ? AdminOutcome.Refused : AdminOutcome.Unchanged, Message = change.Message };
         }
 
-        var after = known.Metadata.Preview(command, out var result);
+        var after = known.Metadata.Preview(host.Metadata.WithZones(command), out var result);
         var moves = PlacementDifference.Between(known.Metadata, after);
         if (!dryRun && result.Error is null)
         {
@@ -145,10 +145,20 @@ public sealed partial class ClusterAdministration(
         var own = metadata.Silos.Find(host.Services.Store.Identity.Silo);
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
         var unanswered = new List<string>();
+        var asking = silos.AskAsync(alive.Keys, [], _ => replicas.DescribeServerAsync(), static (_, silo) => silo.DescribeServerAsync());
         var answers = await silos.AskAsync(alive.Keys, unanswered, _ => replicas.ReadAsync(), (_, silo) => silo.DescribeReplicasAsync());
+        var facts = (await asking).ToDictionary(answer => alive[answer.Key], static answer => answer.Value);
+        foreach (var (silo, server) in host.ZoneTag.Length > 0 ? facts : [])
+        {
+            // The log has tags only from their first use on.
+            metadata.Silos.Change(silo, entry => entry with { Tags = server.Tags });
+        }
+
         var known = new ClusterView(own, metadata, silo => StateOf(silo, own), answers.ToDictionary(answer => alive[answer.Key], answer => answer.Value))
         {
             LevelOf = silo => silo == own ? host.Services.Level.Known : host.Services.Level.KnownBy(silo),
+            Zones = metadata.ZonesBy(host.ZoneTag),
+            Facts = facts,
         };
         return (known, ClusterSummarizer.Of(known, addresses.AddressOf, unanswered));
     }
@@ -187,6 +197,11 @@ internal sealed record ClusterView(
 
     /// <summary>The newest format level that a silo knows; null if it has not reported one.</summary>
     public Func<SiloNumber, int?> LevelOf { get; init; } = static _ => null;
+
+    public Zones Zones { get; init; } = Zones.None;
+
+    /// <summary>The facts of the silos that answered.</summary>
+    public IReadOnlyDictionary<SiloNumber, ServerFacts> Facts { get; init; } = new Dictionary<SiloNumber, ServerFacts>();
 
     public string NameOf(SiloNumber silo) => Metadata.Silos.All.TryGetValue(silo, out var entry) ? entry.Identity.Name : $"server {silo}";
 

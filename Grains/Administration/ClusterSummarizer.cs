@@ -51,6 +51,8 @@ internal sealed class ClusterSummarizer
             NodeId = entry.Identity.Name,
             Address = addressOf(entry.Identity.Name),
             State = _known.StateOf(silo),
+            Zone = _known.Zones.Of(silo),
+            Disk = _known.Facts.GetValueOrDefault(silo)?.Disk,
             MetadataLeader = LeaderOf(GroupId.Metadata.Value)?.Silo == silo,
             MetadataVoter = _known.Metadata.Voters.Any(voter => new ReplicaId(voter).Silo == silo),
             Drained = entry.IsDrained,
@@ -97,6 +99,7 @@ internal sealed class ClusterSummarizer
             Quorum = _known.HasMajority(current) && _known.HasMajority(outgoing)
                 && 2 * replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Stopped }) < current.Count,
             Wanted = wanted,
+            FatalZones = _known.Zones.FindFatal(current).Order(StringComparer.Ordinal).ToList() is [_, ..] zones ? zones : null,
             UnderReplicated = replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Ok }) < wanted,
             Moving = outgoing.Count > 0 || leaving.Count > 0 || replicas.Exists(replica => replica.State is ReplicaState.Learning or ReplicaState.Leaving),
             Damaged = replicas.Exists(replica => replica.State is ReplicaState.Damaged or ReplicaState.Diverged),

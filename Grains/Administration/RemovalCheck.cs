@@ -55,7 +55,7 @@ internal static class RemovalCheck
     {
         var fewer = after.Channels.Count(channel =>
             before.Find(channel.Value.Group) is { } placement && channel.Value.Replicas.Count < placement.Replicas.Count);
-        return fewer == 0 ? [] : [$"Streams and channels that will have one replica less, since no server is left that could take it: {fewer}."];
+        return fewer == 0 ? [] : [$"Groups that will have one replica less, since no server is left that could take it: {fewer}."];
     }
 
     /// <summary>Finds the effect of a lost silo's removal on the channels that cannot replace its replicas by themselves.</summary>

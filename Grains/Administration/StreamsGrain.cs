@@ -7,6 +7,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;
+using Bayou.Replication.Peers;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
@@ -122,16 +123,48 @@ public sealed partial class StreamsGrain(
 
     public Task<string[]> ListServersAsync() => Task.FromResult(host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).ToArray());
 
-    public async Task<StreamChange> MoveReplicaAsync(string name, string server)
+    public async Task<string?> StepDownToAsync(string? channel, string[] tags)
     {
-        if (await FindAsync(name) is not { } stream || host.Registry.PlacementOf(new ChannelName(stream.Channel)) is not { } placement)
+        if (await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle)
         {
-            return new StreamChange(StreamOutcome.NotFound);
+            return obstacle;
         }
 
-        return await ChangeAsync(stream with { Tags = null }, async _ => await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle
-            ? MetadataResult.Refused(obstacle)
-            : await host.Metadata.MoveReplicaAsync(placement.Group, host.Services.Peers.Current.NumberOf(server)));
+        await silos.GatherTagsAsync();
+        foreach (var server in await host.Metadata.QueryAsync(machine =>
+            machine.Silos.Active.Where(silo => machine.Silos.Suits(silo, tags)).Select(silo => machine.Silos.All[silo].Identity.Name).ToList()))
+        {
+            if (await StepDownAsync(channel, server) is null)
+            {
+                return null;
+            }
+        }
+
+        return "no replacement peer connected";
+    }
+
+    public Task<StreamChange> MoveReplicaAsync(string name, string server) => MoveReplicaToAsync(name, server, []);
+
+    public Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags) =>
+        MoveAsync(name, tags.Length > 0 ? FormatLevels.Zones : FormatLevels.Placement, async placement =>
+        {
+            await (tags.Length > 0 ? silos.GatherTagsAsync() : Task.CompletedTask);
+            return await host.Metadata.MoveReplicaAsync(placement.Group, server is null ? default : host.Services.Peers.Current.NumberOf(server), tags);
+        });
+
+    public async Task<StreamChange> CancelMoveAsync(string name)
+    {
+        var change = await MoveAsync(name, FormatLevels.Zones, async placement =>
+        {
+            var replicas = (await cluster.DescribeAsync()).Groups.FirstOrDefault(group => group.Group == placement.Group.Value)?.Replicas ?? [];
+            return await host.Metadata.CancelMoveAsync(
+                placement.Group, replicas.Where(static replica => !replica.Voter).Select(replica => host.Services.Peers.Current.NumberOf(replica.NodeId)));
+        });
+        return change is not { Outcome: StreamOutcome.Done, Stream: { Tags: { } tags } stream } ? change : change with
+        {
+            UnmetTags = await host.Metadata.QueryAsync(machine => machine.Channels.GetValueOrDefault(stream.Channel)?.Replicas
+                .All(replica => machine.Silos.Suits(new ReplicaId(replica).Silo, tags)) == false ? tags : null),
+        };
     }
 
     public async Task<string?> RemoveServerAsync(string server) =>
@@ -145,17 +178,30 @@ public sealed partial class StreamsGrain(
             return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
         }
 
-        await silos.AskAsync((await ListServersAsync()).Except(host.AbsentPeers), [], TellOwnAsync, static (_, silo) => silo.TellTagsAsync());
-        await host.Metadata.PassBarrierAsync();
+        await silos.GatherTagsAsync();
         var unmet = await host.Metadata.QueryAsync(machine => machine.Silos.FindUnmetTags(stream.Tags!, stream.Replicas));
         return unmet is null ? null : new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet };
+    }
 
-        async Task<bool> TellOwnAsync(string _)
+    /// <summary>Earlier versions placed streams without regard to zones, so during an upgrade that goes on.</summary>
+    private async Task PrepareZonesAsync(StreamSettings stream)
+    {
+        if (await host.RequireLevelAsync(FormatLevels.Zones) is { } obstacle)
         {
-            await host.TellTagsAsync();
-            return true;
+            LogWithoutZones(stream.Name, obstacle);
+        }
+        else if (!await host.Metadata.QueryAsync(machine => machine.Silos.Active.All(silo => machine.ZonesBy(host.ZoneTag).Of(silo) is not null)))
+        {
+            await silos.GatherTagsAsync();
         }
     }
+
+    private async Task<StreamChange> MoveAsync(string name, int level, Func<ChannelPlacement, Task<MetadataResult>> move) =>
+        await FindAsync(name) is { } stream && host.Registry.PlacementOf(new ChannelName(stream.Channel)) is { } placement
+            ? await ChangeAsync(
+                stream with { Tags = null },
+                async _ => await host.RequireLevelAsync(level) is { } obstacle ? MetadataResult.Refused(obstacle) : await move(placement))
+            : new StreamChange(StreamOutcome.NotFound);
 
     private async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
     {
@@ -197,6 +243,11 @@ public sealed partial class StreamsGrain(
                 return refusal;
             }
 
+            if (host.ZoneTag.Length > 0 && stream.Replicas > 1)
+            {
+                await PrepareZonesAsync(stream);
+            }
+
             var result = await change(stream);
             if (result.Error is { } error)
             {
@@ -229,6 +280,9 @@ public sealed partial class StreamsGrain(
         .OrderBy(static placement => placement.Value.Group)
         .Select(placement => StreamChannels.Of(
             placement.Key.Value, ChannelLimitsResolver.Resolve(options, placement.Key.Value), placement.Value.Replicas.Count, version: 0));
+
+    [LoggerMessage(2040, LogLevel.Warning, "Stream {Stream} is placed without regard to zones: {Reason}")]
+    private partial void LogWithoutZones(string stream, string reason);
 
     [LoggerMessage(2014, LogLevel.Warning, "Stream {Stream} is not compressed until its configuration is next updated: {Reason}")]
     private partial void LogNotCompressed(string stream, string reason);

@@ -28,7 +28,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
                 : null);
         if (found is null)
         {
-            return Refuse(AdminOutcome.NotFound, $"There is no group or channel {group}.");
+            return Refuse(AdminOutcome.NotFound, $"There is no group of the number or name {group}.");
         }
 
         if (to is not null && cluster.Silos.All(silo => silo.NodeId != to))

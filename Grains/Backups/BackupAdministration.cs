@@ -1,6 +1,3 @@
-using System.Text;
-using Bayou.Grains.Channels;
-using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
@@ -13,31 +10,35 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
 
-/// <summary>
-/// Asks each channel's leader for its state and for its messages as stored, encrypted or not. Trimming continues meanwhile: if a trim overtakes the reading,
-/// the trimmed messages are left out, and the state is captured again.
-/// </summary>
+/// <summary>Asks each channel's leader for its state and for its messages.</summary>
 public sealed class BackupAdministration(
-    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null) : IBackupAdministration
+    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null) : IBackupAdministration, IBackupSource
 {
     public async Task WriteAsync(string pattern, Stream target, CancellationToken cancellation)
     {
-        await host.Metadata.PassBarrierAsync();
-        var (level, channels) = await host.Metadata.QueryAsync(machine => (machine.Level, machine.Channels
-            .Select(static channel => new BackedUpChannel(channel.Key, channel.Value))
-            .Where(channel => Wildcards.Covers(pattern, channel.Name) || Wildcards.Covers(pattern, channel.StreamName))
-            .ToList()));
-        var head = MakeHead(level);
-        head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
-        await WriteAsync(target, BackupPart.Head, head.ToByteArray(), cancellation);
+        var listed = await FindAsync(pattern);
+        await BackupPartHeader.WriteAsync(target, BackupPart.Head, listed.Head.ToByteArray(), cancellation);
         await target.FlushAsync(cancellation);
-        foreach (var channel in CopiesFirst(channels))
+        foreach (var channel in listed.Channels)
         {
-            await WriteChannelAsync(target, channel, cancellation);
+            // A channel may be deleted before its turn comes.
+            if (await CaptureAsync(channel.Name, channel.Group) is { IsEmpty: false } captured)
+            {
+                await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
+                var copy = new ChannelBackup(this, channel, batches => BackupPartHeader.WriteAsync(target, BackupPart.Messages, batches, cancellation));
+                await BackupPartHeader.WriteAsync(target, BackupPart.State, await copy.CopyAsync(captured), cancellation);
+            }
         }
 
-        await WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
+        await BackupPartHeader.WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
     }
+
+    public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => (await FindAsync(pattern)).ToByteArray();
+
+    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group) => CallAsync(channel, grain => grain.CaptureAsync(group));
+
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last) =>
+        CallAsync(channel, grain => grain.ReadMessagesAsync(group, first, last, withIds: true));
 
     /// <summary>
     /// Orders copying streams before their origins. After a restore an origin reuses the sequences after its last message, and a copy that was further ahead
@@ -68,6 +69,8 @@ public sealed class BackupAdministration(
             ClusterId = options.ClusterId,
             TakenAt = time.GetUtcNow().ToUnixTimeMilliseconds(),
             KeyFingerprint = ByteString.CopyFrom(cipher is null ? [] : cipher.Fingerprint.Span),
+            FormerKeys = { (cipher?.WrapFormer() ?? []).Select(static key => ByteString.CopyFrom(key)) },
+            Cluster = ByteString.CopyFrom(host.Cluster.ToByteArray()),
         };
         if (level > 1)
         {
@@ -77,77 +80,20 @@ public sealed class BackupAdministration(
         return head;
     }
 
-    private async Task WriteChannelAsync(Stream target, BackedUpChannel channel, CancellationToken cancellation)
+    private async Task<Generation> FindAsync(string pattern)
     {
-        var (name, group) = (channel.Name, channel.Placement.Group.Value);
-        if (await CallAsync(name, grain => grain.CaptureAsync(group)) is not { } captured)
-        {
-            // The channel was deleted before its turn came.
-            return;
-        }
-
-        await (channel.Creation is { } creation
-            ? WriteAsync(target, BackupPart.Stream, creation.ToByteArray(), cancellation)
-            : WriteAsync(target, BackupPart.Channel, Encoding.UTF8.GetBytes(name), cancellation));
-
-        // Gaps are sequences for which no message was found. The state must agree; if not, messages were removed after it was captured.
-        var (next, gaps) = (0UL, new List<SequenceRange>());
-        while (true)
-        {
-            var state = ChannelStateMachine.Restore(captured.Bytes.Span);
-
-            // A stream begins with the trimmed messages that it keeps for their ids.
-            next = next == 0 && channel.Placement.Stream is { DuplicateWindow.Ticks: > 0 } ? 1 : Math.Max(next, state.FirstSequence);
-            while (next <= state.LastSequence)
-            {
-                var messages = await CallAsync(name, grain => grain.ReadMessagesAsync(group, next, state.LastSequence, withIds: true));
-                if (messages is not { Bytes.IsEmpty: false })
-                {
-                    gaps.Add(new SequenceRange(next, state.LastSequence));
-                    next = state.LastSequence + 1;
-                    break;
-                }
-
-                await WriteAsync(target, BackupPart.Messages, messages.Bytes, cancellation);
-                foreach (var batch in StoredBatches.In(messages.Bytes))
-                {
-                    if (batch.BaseSequence > next)
-                    {
-                        gaps.Add(new SequenceRange(next, batch.BaseSequence - 1));
-                    }
-
-                    next = batch.LastSequence + 1;
-                }
-            }
-
-            if (gaps.TrueForAll(gap => state.CountMessages(gap.First, gap.Last) == 0))
-            {
-                await WriteAsync(target, BackupPart.State, captured.Bytes, cancellation);
-                return;
-            }
-
-            if (await CallAsync(name, grain => grain.CaptureAsync(group)) is not { } later)
-            {
-                // The channel was deleted while it was read, so it is empty in the backup.
-                state.Apply(new ChannelCommand { Trim = new Trim { FirstSequence = state.LastSequence + 1, Bytes = state.Bytes } });
-                await WriteAsync(target, BackupPart.State, state.Save(), cancellation);
-                return;
-            }
-
-            captured = later;
-        }
+        await host.Metadata.PassBarrierAsync();
+        var (level, channels) = await host.Metadata.QueryAsync(machine => (machine.Level, machine.Channels
+            .Select(static channel => new BackedUpChannel(channel.Key, channel.Value))
+            .Where(channel => Wildcards.Covers(pattern, channel.Name) || Wildcards.Covers(pattern, channel.StreamName))
+            .ToList()));
+        var head = MakeHead(level);
+        head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
+        return new Generation { Head = head, Channels = { CopiesFirst(channels).Select(static channel => channel.ToRecord()) } };
     }
 
-    private Task<BatchBytes?> CallAsync(string channel, Func<IChannelGrain, Task<BatchBytes?>> call) =>
-        LeaderCalls.RetryAsync(time, () => call(grains.GetChannel(channel)));
-
-    private static async Task WriteAsync(Stream target, BackupPart part, ReadOnlyMemory<byte> body, CancellationToken cancellation)
-    {
-        var header = new byte[BackupPartHeader.Bytes];
-        BackupPartHeader.Write(header, part, body.Span);
-        await target.WriteAsync(header, cancellation);
-        await target.WriteAsync(body, cancellation);
-    }
+    private async Task<ReadOnlyMemory<byte>> CallAsync(string channel, Func<IChannelGrain, Task<BatchBytes?>> call) =>
+        (await LeaderCalls.RetryAsync(time, () => call(grains.GetChannel(channel))))?.Bytes ?? default;
 }
 
 /// <summary>A channel to include in a backup.</summary>
@@ -163,4 +109,13 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
     /// <summary>The streams whose messages this one copies.</summary>
     public IEnumerable<string> Origins => Placement.Stream is not { } stream ? []
         : (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal).Select(origin => origin.KeyBeside(stream.Name));
+
+    public SavedChannel ToRecord() => new()
+    {
+        Name = Name,
+        Stream = StreamName,
+        Group = Placement.Group.Value,
+        Creation = Creation?.ToByteString() ?? ByteString.Empty,
+        KeepsIds = Placement.Stream is { DuplicateWindow.Ticks: > 0 },
+    };
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Bayou.Records;
 
 namespace Bayou.Grains.Backups;
@@ -44,6 +45,20 @@ internal static class BackupPartHeader
         BinaryPrimitives.WriteUInt32LittleEndian(header[8..], Checksum.Crc32C(body));
         BinaryPrimitives.WriteUInt32LittleEndian(header[ChecksumOffset..], Checksum.Crc32C(header[..ChecksumOffset]));
     }
+
+    /// <summary>Writes a whole part.</summary>
+    public static async Task WriteAsync(Stream target, BackupPart part, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    {
+        var header = new byte[Bytes];
+        Write(header, part, body.Span);
+        await target.WriteAsync(header, cancellation);
+        await target.WriteAsync(body, cancellation);
+    }
+
+    /// <summary>Writes the part with which a channel or stream begins.</summary>
+    public static Task WriteStartAsync(Stream target, SavedChannel channel, CancellationToken cancellation) => channel.Creation.IsEmpty
+        ? WriteAsync(target, BackupPart.Channel, Encoding.UTF8.GetBytes(channel.Name), cancellation)
+        : WriteAsync(target, BackupPart.Stream, channel.Creation.Memory, cancellation);
 
     /// <summary>Parses a header; false if the bytes are damaged or are not a header.</summary>
     public static bool TryRead(ReadOnlySpan<byte> header, out BackupPart part, out int bytes, out uint checksum)

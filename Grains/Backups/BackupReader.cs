@@ -30,8 +30,7 @@ public sealed class BackupReader
     /// <summary>The format level that a server needs to restore the backup; 0 if none was written.</summary>
     internal int Level => (int)_head.Level;
 
-    /// <summary>Fingerprint of the key that payloads are encrypted with; empty if they are not.</summary>
-    internal ReadOnlySpan<byte> KeyFingerprint => _head.KeyFingerprint.Span;
+    internal BackupHead Head => _head;
 
     /// <summary>Keys of the wildcard durables.</summary>
     internal IEnumerable<string> WildcardDurables => _head.WildcardDurables;

@@ -63,7 +63,7 @@ public sealed partial class ChannelReplica
     {
         if (_machine.IsEnded)
         {
-            return ReplicaUnavailableException.Ended(Name.Value);
+            return ReplicaUnavailableException.Ended(Name.Described);
         }
 
         if (isBatch && _services.Store.IsNearlyFull)

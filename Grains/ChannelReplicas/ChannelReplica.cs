@@ -182,7 +182,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
         if (IsEnded)
         {
-            throw ReplicaUnavailableException.Ended(Name.Value);
+            throw ReplicaUnavailableException.Ended(Name.Described);
         }
 
         if (!IsLeading)
@@ -256,7 +256,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     {
         if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: command.Progress is not null && MaySkipSync) == Refused)
         {
-            throw ReplicaUnavailableException.Ended(Name.Value);
+            throw ReplicaUnavailableException.Ended(Name.Described);
         }
     }
 
@@ -265,7 +265,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     {
         if (_machine.IsEnded)
         {
-            batch.Fail(ReplicaUnavailableException.Ended(Name.Value));
+            batch.Fail(ReplicaUnavailableException.Ended(Name.Described));
             return;
         }
 

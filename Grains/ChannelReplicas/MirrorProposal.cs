@@ -42,7 +42,7 @@ internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ul
         }
         else
         {
-            Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
+            Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
         }
     }
 

@@ -67,7 +67,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
                 _applied.TrySetResult(new PublishResult(batch.FirstSequence, Error: null) { Verdicts = Open(VerdictCodec.Decode(batch.Verdicts.Span)) });
                 break;
             default:
-                Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
+                Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
                 return;
         }
 

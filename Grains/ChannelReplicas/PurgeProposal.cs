@@ -38,7 +38,7 @@ internal sealed class PurgeProposal(Replica replica, ChannelReplica channel, ulo
         }
         else
         {
-            Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
+            Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
         }
         else
         {
-            Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
+            Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
         }
     }
 

@@ -297,7 +297,7 @@ internal sealed partial class ChannelConsumers(
             }
             catch (Exception exception)
             {
-                LogNotResumed(exception, channel.Name.Shown);
+                LogNotResumed(exception, channel.Name.Described);
                 Fail(exception);
                 return;
             }
@@ -548,7 +548,7 @@ internal sealed partial class ChannelConsumers(
             StoreLetters = letters.StoreAsync,
             LetterRefused = (consumer, sequence, reason) =>
             {
-                LogLetterRefused(consumer.DeadLetters, sequence, consumer.Name, channel.Name.Shown, reason);
+                LogLetterRefused(consumer.DeadLetters, sequence, consumer.Name, channel.Name.Described, reason);
                 port.RefuseLetter(consumer, sequence, reason);
             },
         }));
@@ -557,7 +557,7 @@ internal sealed partial class ChannelConsumers(
 
         void OnFailed(Exception exception)
         {
-            LogFailed(exception, settings.Name, channel.Name.Shown);
+            LogFailed(exception, settings.Name, channel.Name.Described);
             Fail(exception);
         }
     }
@@ -642,13 +642,13 @@ internal sealed partial class ChannelConsumers(
     /// <summary>The sorted names of all consumers, and the change count at which they were read.</summary>
     private sealed record OrderedNames(string[] Names, int Change);
 
-    [LoggerMessage(2006, LogLevel.Error, "Delivery to consumer {Consumer} of channel {Channel} failed")]
+    [LoggerMessage(2006, LogLevel.Error, "Delivery to consumer {Consumer} of {Channel} failed")]
     private partial void LogFailed(Exception exception, string consumer, string channel);
 
     [LoggerMessage(2016, LogLevel.Warning,
-        "Stream {Target} refused message {Sequence} as a dead letter of consumer {Consumer}, channel {Channel}; retrying: {Reason}")]
+        "Stream {Target} refused message {Sequence} as a dead letter of consumer {Consumer}, {Channel}; retrying: {Reason}")]
     private partial void LogLetterRefused(string target, ulong sequence, string consumer, string channel, string reason);
 
-    [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of channel {Channel} failed")]
+    [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of {Channel} failed")]
     private partial void LogNotResumed(Exception exception, string channel);
 }

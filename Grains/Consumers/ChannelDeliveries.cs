@@ -116,7 +116,7 @@ internal sealed partial class ChannelDeliveries(
         }
         catch (Exception exception)
         {
-            LogNotResumed(exception, channel.Name);
+            LogNotResumed(exception, channel.Name.Described);
         }
     }
 
@@ -196,8 +196,8 @@ internal sealed partial class ChannelDeliveries(
     [LoggerMessage(2001, LogLevel.Error, "Delivery to subscription {Subscription} failed")]
     private partial void LogFailed(Exception exception, SubscriptionId subscription);
 
-    [LoggerMessage(2004, LogLevel.Error, "Resuming the subscriptions of channel {Channel} failed")]
-    private partial void LogNotResumed(Exception exception, ChannelName channel);
+    [LoggerMessage(2004, LogLevel.Error, "Resuming the subscriptions of {Channel} failed")]
+    private partial void LogNotResumed(Exception exception, string channel);
 
     [LoggerMessage(2003, LogLevel.Debug, "Resumed {Count} subscriptions of channel {Channel}")]
     private partial void LogResumed(int count, ChannelName channel);

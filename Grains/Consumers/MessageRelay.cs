@@ -27,7 +27,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
         catch (Exception exception)
         {
             // The leader has the messages too, and sends the rest itself.
-            LogFailed(exception, channel.Name.Value);
+            LogFailed(exception, channel.Name.Described);
         }
 
         return relayed;
@@ -58,7 +58,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
             ? services.Liveness.Grace - TimeSpan.FromTicks(services.Now - order.Echo)
             : TimeSpan.Zero;
 
-    [LoggerMessage(2005, LogLevel.Warning, "Sending messages of channel {Channel} from this replica failed; the leader sends them")]
+    [LoggerMessage(2005, LogLevel.Warning, "Sending messages of {Channel} from this replica failed; the leader sends them")]
     private partial void LogFailed(Exception exception, string channel);
 }
 

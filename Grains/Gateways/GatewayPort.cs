@@ -44,7 +44,7 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException)
         {
-            LogGatewayLost(exception, delivery.Channel.Value);
+            LogGatewayLost(exception, delivery.Channel.Described);
             if (gateway is not null)
             {
                 gateways.Forget(gateway);
@@ -54,7 +54,7 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
         }
     }
 
-    [LoggerMessage(2002, LogLevel.Warning, "Gateway of a subscription to channel {Channel} lost, trying another one")]
+    [LoggerMessage(2002, LogLevel.Warning, "Gateway of a subscription to {Channel} lost, trying another one")]
     private partial void LogGatewayLost(Exception exception, string channel);
 
     /// <summary>Chooses between the local gateway and a remote one again after each flush.</summary>

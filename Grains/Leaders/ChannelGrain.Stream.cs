@@ -184,7 +184,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
     }
 
-    private static MirroredDurable ToDurable(SubscriptionState subscription)
+    internal static MirroredDurable ToDurable(SubscriptionState subscription)
     {
         var member = subscription.Members.Count > 0 ? subscription.Members[^1] : subscription.LastMember;
         return new MirroredDurable

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Metadata;
 /// group is given to one channel only and never again; no silo has two replicas of a group.
 /// </summary>
 /// <param name="suits">Whether a silo has the tags that a stream asks for.</param>
-internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bool> suits)
+internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bool> suits)
 {
     private readonly SortedDictionary<string, ChannelPlacement> _channels = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _namesByFoldedName = new(new FoldedNames());
@@ -30,6 +30,9 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
     private ulong _nextGroup = GroupId.Metadata.Value + 1;
 
     public IReadOnlyDictionary<string, ChannelPlacement> Channels => _channels;
+
+    /// <summary>The zones as the command that is being applied names them.</summary>
+    public Zones Zones { get; set; } = Zones.None;
 
     /// <summary>A channel by its group; null if there is none.</summary>
     public ChannelPlacement? Find(GroupId group) => _namesByGroup.TryGetValue(group, out var name) ? _channels[name] : null;
@@ -77,7 +80,13 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
         }
 
         var wanted = Math.Max(1, command.Replicas);
-        var replicas = _loads.Choose(Suitable(silos, command.Stream?.Tags), wanted, command.Absent);
+        var zones = Zones.For(command.Stream?.Tags);
+        var replicas = _loads.Choose(Suitable(silos, command.Stream?.Tags), wanted, command.Absent, zones);
+        if (command.Stream is not null && !zones.AreApart(replicas))
+        {
+            return MetadataResult.Refused(StreamOutcome.NoZones, string.Empty);
+        }
+
         if (command.MaxOfAccount > 0 && CountOfAccount(command, replicas.Length) >= command.MaxOfAccount)
         {
             return command.Stream is null ? MetadataResult.Refused(Refusals.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
@@ -106,7 +115,15 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
             return MetadataResult.Refused(StreamOutcome.SubjectsTaken, other);
         }
 
-        placement = command.Replicas > 0 ? Resize(placement, command, Suitable(silos, stream.Tags)) : placement;
+        var (before, zones) = (placement, Zones.For(stream.Tags));
+        placement = command.Replicas > 0 ? Resize(placement, command, Suitable(silos, stream.Tags), zones) : placement;
+
+        // Replicas that shared a zone before are no reason to refuse.
+        if (placement.Replicas.Except(before.Replicas).Any(added => zones.CountNeighbours(new ReplicaId(added).Silo, placement.Replicas) > 0))
+        {
+            return MetadataResult.Refused(StreamOutcome.NoZones, string.Empty);
+        }
+
         Put(channel, placement with { Stream = StreamCodec.ToSettings(stream, channel, placement.Wanted) });
         return MetadataResult.Of(placement.Group);
     }
@@ -134,91 +151,6 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
     /// <summary>Gives a new silo a replica of each channel that has too few, because there were not enough silos.</summary>
     public void Extend(SiloNumber silo) => Change(placement =>
         placement.Replicas.Count < placement.Wanted && MayGet(silo, placement) ? placement.Add(silo) : placement);
-
-    /// <summary>
-    /// Moves every replica off a silo, each to the silo with the fewest replicas. If no other silo may get it, the channel has one replica fewer from
-    /// then on. A last replica moves even to a silo without the stream's tags.
-    /// </summary>
-    public void Vacate(SiloNumber silo, IEnumerable<SiloNumber> others)
-    {
-        var load = Load(others);
-        Change(placement =>
-        {
-            if (!placement.IsKeptOn(silo))
-            {
-                return placement;
-            }
-
-            var targets = placement.Replicas.Count == 1 ? Suitable(load.Keys, placement.Stream?.Tags) : load.Keys.Where(other => MayGet(other, placement));
-            var target = targets.OrderBy(other => load[other]).FirstOrDefault();
-            if (target == SiloNumber.None)
-            {
-                return placement.Leave(silo);
-            }
-
-            load[target]++;
-            return placement.Leave(silo).Add(target);
-        });
-    }
-
-    /// <summary>
-    /// Gives a silo replicas of the channels that have too few, then its fair share of the other replicas, each taken from the silo that has the most.
-    /// </summary>
-    public void Fill(SiloNumber silo, IEnumerable<SiloNumber> silos)
-    {
-        Extend(silo);
-        var load = Load(silos);
-        var share = load.Values.Sum() / load.Count;
-        Change(placement =>
-        {
-            if (load[silo] >= share || !MayGet(silo, placement))
-            {
-                return placement;
-            }
-
-            var source = load.Keys.Where(placement.IsKeptOn).OrderByDescending(other => load[other]).FirstOrDefault();
-            if (source == SiloNumber.None || load[source] <= load[silo] + 1)
-            {
-                return placement;
-            }
-
-            load[source]--;
-            load[silo]++;
-            return placement.Leave(source).Add(silo);
-        });
-    }
-
-    /// <summary>Moves one replica to the silo with the fewest replicas, among those that are up and may get it.</summary>
-    public MetadataResult Move(MoveReplica command, IEnumerable<SiloNumber> silos)
-    {
-        var source = new SiloNumber(command.Silo);
-        if (Find(new GroupId(command.Group)) is not { } placement || !placement.IsKeptOn(source))
-        {
-            return MetadataResult.Refused(StreamOutcome.NoReplicaThere, string.Empty);
-        }
-
-        var target = silos.Where(silo => MayGet(silo, placement) && !command.Absent.Contains(silo.Value))
-            .OrderBy(silo => _loads.Of(silo).Replicas).FirstOrDefault();
-        if (target == SiloNumber.None)
-        {
-            return MetadataResult.Refused(StreamOutcome.NoServers, string.Empty);
-        }
-
-        Put(_namesByGroup[placement.Group], placement.Leave(source).Add(target));
-        return MetadataResult.Of(placement.Group);
-    }
-
-    /// <summary>Moves the only replica of each group to a silo. A stream that was deleted or got more replicas meanwhile is passed over.</summary>
-    public void Return(SiloNumber silo, IEnumerable<ulong> groups)
-    {
-        foreach (var group in groups)
-        {
-            if (Find(new GroupId(group)) is { Replicas: [var only], Leaving: [] } placement && MayGet(silo, placement))
-            {
-                Put(_namesByGroup[placement.Group], placement.Leave(new ReplicaId(only).Silo).Add(silo));
-            }
-        }
-    }
 
     /// <summary>Leaves each channel the one replica that <paramref name="held"/> names, as if it had never had others; deletes those that have none.</summary>
     public void KeepOnly(Func<ChannelPlacement, ReplicaId?> held)
@@ -318,20 +250,17 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
     }
 
     /// <summary>
-    /// Changes a channel's number of replicas without moving any. Which replicas are added or removed depends on which silos are up, which one leads, and how
-    /// many replicas each silo has.
+    /// Changes a channel's number of replicas without moving any. Which replicas are added or removed depends on which silos are up, which one leads, their
+    /// zones, and how many replicas each has.
     /// </summary>
-    private ChannelPlacement Resize(ChannelPlacement placement, UpdateStream command, IEnumerable<SiloNumber> silos)
+    private ChannelPlacement Resize(ChannelPlacement placement, UpdateStream command, IEnumerable<SiloNumber> silos, Zones zones)
     {
-        SiloNumber[] chosen =
-        [
-            .. silos.OrderByDescending(placement.IsKeptOn)
-                .ThenBy(silo => command.Absent.Contains(silo.Value))
-                .ThenByDescending(silo => silo.Value == command.Leader)
-                .ThenBy(silo => _loads.Of(silo).Replicas)
-                .ThenBy(static silo => silo)
-                .Take(command.Replicas),
-        ];
+        var preferred = silos.OrderBy(silo => command.Absent.Contains(silo.Value))
+            .ThenByDescending(silo => silo.Value == command.Leader)
+            .ThenBy(silo => _loads.Of(silo).Replicas)
+            .ThenBy(static silo => silo)
+            .ToLookup(placement.IsKeptOn);
+        var chosen = zones.Spread(preferred[false], command.Replicas, taken: zones.Spread(preferred[true], command.Replicas));
         var left = placement.Replicas.Select(static replica => new ReplicaId(replica).Silo).Except(chosen)
             .Aggregate(placement with { Wanted = command.Replicas }, static (rest, silo) => rest.Leave(silo));
         return chosen.Where(silo => !placement.IsKeptOn(silo)).Aggregate(left, static (rest, silo) => rest.Add(silo));
@@ -406,10 +335,6 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
             Put(name, change(placement));
         }
     }
-
-    /// <summary>How many replicas each silo is to have, in order of the silos' numbers.</summary>
-    private SortedDictionary<SiloNumber, int> Load(IEnumerable<SiloNumber> silos) =>
-        new(silos.ToDictionary(static silo => silo, silo => _loads.Of(silo).Replicas));
 
     /// <summary>Treats names as equal if they differ only in letter case and have exactly the same account.</summary>
     private sealed class FoldedNames : IEqualityComparer<string>

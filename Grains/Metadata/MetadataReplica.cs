@@ -153,8 +153,19 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         });
 
     /// <summary>Gives a silo's replica of a group to another silo. Needs <see cref="FormatLevels.Placement"/>.</summary>
-    internal Task<MetadataResult> MoveReplicaAsync(GroupId group, SiloNumber silo) =>
-        ProposeAsync(new MetadataCommand { MoveReplica = new MoveReplica { Group = group.Value, Silo = silo.Value, Absent = { Absent() } } });
+    internal Task<MetadataResult> MoveReplicaAsync(GroupId group, SiloNumber silo, IEnumerable<string> tags) =>
+        ProposeAsync(new MetadataCommand { MoveReplica = new() { Group = group.Value, Silo = silo.Value, Absent = { Absent() }, Tags = { tags } } });
+
+    /// <summary>Takes back the moves of a group to these silos. Needs <see cref="FormatLevels.Zones"/>.</summary>
+    internal Task<MetadataResult> CancelMoveAsync(GroupId group, IEnumerable<SiloNumber> silos) =>
+        ProposeAsync(new MetadataCommand { CancelMove = new() { Group = group.Value, Silos = { silos.Select(static silo => silo.Value) } } });
+
+    /// <summary>Names the zones in a command, once all silos know what to do with them.</summary>
+    internal MetadataCommand WithZones(MetadataCommand command)
+    {
+        command.ZoneTag = _services.Level.InForce >= FormatLevels.Zones ? _services.Options.ZoneTag : "";
+        return command;
+    }
 
     /// <summary>Removes an ended channel from the metadata.</summary>
     internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
@@ -358,5 +369,5 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     }
 
     private async Task<MetadataResult> ProposeAsync(MetadataCommand command) =>
-        MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, command.ToByteArray(), EncodeResult));
+        MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, WithZones(command).ToByteArray(), EncodeResult));
 }

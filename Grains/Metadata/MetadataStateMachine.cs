@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -24,6 +25,7 @@ public sealed class MetadataStateMachine
     private readonly SiloRegistry _silos = new();
     private readonly ChannelDirectory _channels;
     private readonly SortedDictionary<string, MetadataRow> _rows = new(StringComparer.Ordinal);
+    private long _backedUpAt;
     private readonly SortedSet<string> _recreations = new(StringComparer.Ordinal);
     private List<ulong> _voters = [];
     private ulong _nextVersion = 1;
@@ -33,6 +35,19 @@ public sealed class MetadataStateMachine
     public IReadOnlyDictionary<string, ChannelPlacement> Channels => _channels.Channels;
 
     public IReadOnlyDictionary<string, MetadataRow> Rows => _rows;
+
+    /// <summary>The row that says when the last good backup began.</summary>
+    internal const string BackupRow = "backup";
+
+    /// <summary>Null if no backup has been reported. Any thread.</summary>
+    internal DateTimeOffset? BackedUpAt => Volatile.Read(ref _backedUpAt) is > 0 and var time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null;
+
+    internal static byte[] BackupValue(DateTimeOffset takenAt)
+    {
+        var value = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(value, takenAt.ToUnixTimeMilliseconds());
+        return value;
+    }
 
     /// <summary>Raised by every change of silos, channels or replicas, so that a reader can tell whether to look again.</summary>
     public ulong PlacementVersion { get; private set; }
@@ -88,6 +103,7 @@ public sealed class MetadataStateMachine
     /// <summary>Applies one command, and returns its result.</summary>
     internal MetadataResult Apply(MetadataCommand command)
     {
+        _channels.Zones = ZonesBy(command.ZoneTag);
         switch (command.CommandCase)
         {
             case MetadataCommand.CommandOneofCase.CreateChannel:
@@ -126,6 +142,12 @@ public sealed class MetadataStateMachine
             case MetadataCommand.CommandOneofCase.MoveReplica:
                 PlacementVersion++;
                 return _channels.Move(command.MoveReplica, _silos.Active);
+            case MetadataCommand.CommandOneofCase.CancelMove:
+                PlacementVersion++;
+                return _channels.CancelMove(command.CancelMove, _silos.Active);
+            case MetadataCommand.CommandOneofCase.Balance:
+                PlacementVersion++;
+                return Balance([.. _silos.Active.Where(silo => !command.Balance.Absent.Contains(silo.Value))]);
             case MetadataCommand.CommandOneofCase.ForgetSilo:
                 return ChangeSilo(command.ForgetSilo.Silo, Forget);
             case MetadataCommand.CommandOneofCase.NoteStart:
@@ -142,6 +164,9 @@ public sealed class MetadataStateMachine
                 throw new InvalidOperationException($"The metadata log holds a command unknown here: {command.CommandCase}.");
         }
     }
+
+    /// <summary>The zones that the silos' tags with this prefix name.</summary>
+    internal Zones ZonesBy(string prefix) => prefix.Length == 0 ? Zones.None : new Zones(prefix, silo => _silos.All.GetValueOrDefault(silo).Tags);
 
     /// <summary>Makes a silo the only one, bypassing the log: see <c>SurvivorStore</c>. Channels without a replica on that silo are deleted.</summary>
     internal void KeepOnly(SiloNumber survivor, Func<ChannelPlacement, ReplicaId?> held)
@@ -346,10 +371,24 @@ public sealed class MetadataStateMachine
         return MetadataResult.Of(silo);
     }
 
-    /// <summary>Gives free votes to silos that are not leaving, in order of their numbers.</summary>
-    private void ElectVoters() =>
-        _voters.AddRange(_silos.Active.Where(silo => !HasVote(silo)).Take(Math.Max(0, MaxVoters - _voters.Count)).Select(silo => new ReplicaId(silo).Value)
-            .ToList());
+    /// <summary>Gives free votes to silos that are not leaving, in order of their numbers and in as many zones as possible.</summary>
+    private void ElectVoters()
+    {
+        var elected = _channels.Zones.Spread(_silos.Active.Where(silo => !HasVote(silo)), MaxVoters, _voters.Select(static voter => new ReplicaId(voter).Silo));
+        _voters.AddRange(elected.Skip(_voters.Count).Select(static silo => new ReplicaId(silo).Value));
+    }
+
+    private MetadataResult Balance(SiloNumber[] silos)
+    {
+        _channels.Balance(silos);
+        var votes = new ReplicaBalance(new(silos.ToDictionary(static silo => silo, static _ => 0)));
+        while (votes.TakeMove(_voters, _channels.Zones, static _ => true, evensLoad: false) is { } move)
+        {
+            _voters = [.. _voters.Select(voter => new ReplicaId(voter).Silo == move.Source ? new ReplicaId(move.Target).Value : voter)];
+        }
+
+        return MetadataResult.Of(SiloNumber.None);
+    }
 
     private MetadataResult Renew(GroupId group, ReplicaId replica)
     {
@@ -375,6 +414,10 @@ public sealed class MetadataStateMachine
         if (key.StartsWith(RecreationPrefix, StringComparison.Ordinal))
         {
             _recreations.Add(key);
+        }
+        else if (key == BackupRow && row.Value.Length == sizeof(long))
+        {
+            Volatile.Write(ref _backedUpAt, BinaryPrimitives.ReadInt64LittleEndian(row.Value.Span));
         }
     }
 

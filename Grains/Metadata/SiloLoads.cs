@@ -19,12 +19,12 @@ internal sealed class SiloLoads
     public void Clear() => _loads.Clear();
 
     /// <summary>
-    /// Chooses the silos with the fewest replicas, and puts first the one that leads the fewest channels. Silos that are down come last in both steps. Silo
-    /// numbers break ties, so every replica of the metadata chooses alike.
+    /// Chooses the silos with the fewest replicas in different zones, and puts first the one that leads the fewest channels. Silos that are down come last in
+    /// both steps. Silo numbers break ties, so every replica of the metadata chooses alike.
     /// </summary>
-    public ulong[] Choose(IEnumerable<SiloNumber> silos, int count, ICollection<ulong> absent) =>
+    public ulong[] Choose(IEnumerable<SiloNumber> silos, int count, ICollection<ulong> absent, Zones zones) =>
     [
-        .. silos.OrderBy(silo => absent.Contains(silo.Value)).ThenBy(silo => Of(silo).Replicas).ThenBy(static silo => silo).Take(count)
+        .. zones.Spread(silos.OrderBy(silo => absent.Contains(silo.Value)).ThenBy(silo => Of(silo).Replicas).ThenBy(static silo => silo), count)
             .OrderBy(silo => absent.Contains(silo.Value)).ThenBy(silo => Of(silo).Leaders).ThenBy(static silo => silo)
             .Select(static silo => new ReplicaId(silo).Value),
     ];

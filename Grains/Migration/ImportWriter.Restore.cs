@@ -25,14 +25,12 @@ public sealed partial class ImportWriter
             throw new IOException("The backup was made by a newer version of Bayou, and needs one to be restored.");
         }
 
-        if (!backup.KeyFingerprint.IsEmpty && _cipher?.Fingerprint.Span.SequenceEqual(backup.KeyFingerprint) != true)
+        if (BackupKeys.Open(backup.Head, _cipher) is { } refusal)
         {
-            throw new IOException(_cipher is null
-                ? "The messages in the backup are encrypted, and there is no encryption_key."
-                : "The messages in the backup are encrypted with another key than the encryption_key that was given.");
+            throw new IOException(refusal);
         }
 
-        Raise(backup.Level);
+        Raise(_cipher?.WrapFormer() is [_, ..] ? Math.Max(backup.Level, FormatLevels.KeyChanges) : backup.Level);
         foreach (var durable in backup.WildcardDurables)
         {
             _metadata.Apply(new MetadataCommand { PutRow = WildcardDurables.Restore(durable, backup.TakenAt) });

@@ -105,7 +105,7 @@ public sealed partial class ImportWriter
         if (_cipher is not null)
         {
             // A server that starts on this store needs the same key.
-            var state = new EncryptionState { Fingerprint = _cipher.Fingerprint.ToArray() };
+            var state = new EncryptionState { Fingerprint = _cipher.Fingerprint.ToArray(), Former = _cipher.WrapFormer() is [_, ..] former ? former : null };
             _metadata.Apply(new MetadataCommand { PutRow = _rows.Make(EncryptionGrain.StateName, typeof(EncryptionGrain), "0", state) });
         }
 

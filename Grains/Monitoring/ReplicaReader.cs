@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
 using Bayou.Raft;
@@ -8,6 +9,13 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Describes the replicas of this silo.</summary>
 public sealed class ReplicaReader(ReplicaHost host)
 {
+    /// <summary>Reads the lengths of all files, so it runs on the thread pool.</summary>
+    public Task<ServerFacts> DescribeServerAsync() => Task.Run(() => new ServerFacts(
+        [.. host.Tags],
+        host.Services.Store.Files is { } files && files.MeasureFiles() is var sizes
+            ? new DiskUsage(sizes.Messages, sizes.Journal, sizes.Ballast, sizes.Other, files.FreeBytes)
+            : null));
+
     public async Task<IReadOnlyList<ReplicaStats>> ReadAsync()
     {
         var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.ReadAsync(() => worker.Replicas.Select(Describe).ToList())));

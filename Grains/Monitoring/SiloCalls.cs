@@ -13,6 +13,20 @@ public sealed partial class SiloCalls(ReplicaHost host, IGrainFactory grains, Ti
     /// <summary>This silo's name among its peers.</summary>
     public string Own => host.Services.Peers.Current.OwnName;
 
+    /// <summary>Has the silos that are up record their tags in the metadata, and waits until this one knows them. Needs the level of placements.</summary>
+    public async Task GatherTagsAsync()
+    {
+        var servers = host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).Except(host.AbsentPeers, StringComparer.Ordinal);
+        await AskAsync(servers, [], TellOwnAsync, static (_, silo) => silo.TellTagsAsync());
+        await host.Metadata.PassBarrierAsync();
+
+        async Task<bool> TellOwnAsync(string _)
+        {
+            await host.TellTagsAsync();
+            return true;
+        }
+    }
+
     /// <summary>The answers by the names of the silos; those that did not answer go to <paramref name="unanswered"/>.</summary>
     public async Task<Dictionary<string, T>> AskAsync<T>(
         IEnumerable<string> silos, ICollection<string> unanswered, Func<string, Task<T>> askOwn, Func<string, ISiloGrain, Task<T>> ask)

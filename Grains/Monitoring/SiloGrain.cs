@@ -22,6 +22,8 @@ public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelR
 
     public Task<bool> TransferAsync(ulong group, ulong target) => host.TransferAsync(new GroupId(group), new SiloNumber(target));
 
+    public Task<ServerFacts> DescribeServerAsync() => replicas.DescribeServerAsync();
+
     public async Task<bool> TellTagsAsync()
     {
         try

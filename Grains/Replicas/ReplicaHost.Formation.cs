@@ -119,7 +119,7 @@ public sealed partial class ReplicaHost : IFormationOwner
             Led = () => MetadataLed?.Invoke(),
         };
         metadata.Replica.RenewalWanted = _ => _fail(new InvalidDataException(
-            "The cluster's metadata on this silo differs from its leader's. Set the data directory aside, and the silo joins anew."));
+            "The cluster's metadata on this server differs from its leader's. Set the data directory aside, and the server joins as a new one."));
         _formed.SetResult(metadata);
         _formation.OnFormed(metadata);
         OnPlacement(machine);

@@ -110,10 +110,16 @@ public sealed partial class ReplicaHost
         return Note(stream.Name, quota, await Metadata.CreateStreamAsync(stream, quota));
     }
 
+    /// <inheritdoc cref="ReplicationOptions.ZoneTag"/>
+    internal string ZoneTag => _services.Options.ZoneTag;
+
+    /// <summary>This silo's tags, as its configuration has them now.</summary>
+    internal IReadOnlyList<string> Tags => _cluster.ReadTags();
+
     /// <summary>Records this silo's tags in the metadata, unless they are there. Needs <see cref="FormatLevels.Placement"/>.</summary>
     internal async Task TellTagsAsync()
     {
-        var (own, tags) = (_services.Peers.Current.Own, _cluster.ReadTags());
+        var (own, tags) = (_services.Peers.Current.Own, Tags);
         if (await Metadata.QueryAsync(machine => machine.Silos.All.GetValueOrDefault(own).Tags?.SequenceEqual(tags) != true))
         {
             await Metadata.ChangeSiloAsync(new MetadataCommand { TagSilo = new TagSilo { Silo = own.Value, Tags = { tags } } });

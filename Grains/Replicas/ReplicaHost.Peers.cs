@@ -208,6 +208,6 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     }
 
     [LoggerMessage(2231, LogLevel.Warning,
-        "This machine is too slow: {Seconds:0} s late. Other servers lead its channels for now; give it more processor time")]
+        "This machine is too slow: {Seconds:0} s late. Other servers lead in its place for now; give it more processor time")]
     private partial void LogLate(double seconds);
 }

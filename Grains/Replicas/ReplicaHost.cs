@@ -56,6 +56,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private readonly CompactionRun _compactions;
     private readonly HandOver _handOver;
     private readonly ITimer _sealTimer;
+    private readonly JournalRest _rest = new();
     private readonly TaskCompletionSource<MetadataReplica> _formed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ITimer? _tickTimer;
     private bool _isStarted;
@@ -254,8 +255,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 await metadata.ReadyAsync();
                 await metadata.PassBarrierAsync();
 
-                // Tags are in the metadata only once a stream has asked for some.
-                if (await metadata.QueryAsync(static machine => machine.Silos.All.Values.Any(static silo => silo.Tags is not null)))
+                // Tags are in the metadata only once a stream has asked for some, or there are zones.
+                if ((ZoneTag.Length > 0 && Level >= FormatLevels.Placement)
+                    || await metadata.QueryAsync(static machine => machine.Silos.All.Values.Any(static silo => silo.Tags is not null)))
                 {
                     await TellTagsAsync();
                 }
@@ -471,6 +473,29 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         {
             OnCheckpointDue();
         }
+
+        if (_store.Files is { } files && IsFormed && !IsOutdated && _rest.HasBegun(TimeSpan.FromTicks(_services.Now), files.Statistics.Bytes))
+        {
+            _services.Scheduler.RunLong(() => ShrinkJournalAsync(files));
+        }
+    }
+
+    private Task ShrinkJournalAsync(SiloStore files)
+    {
+        try
+        {
+            files.ShrinkJournal();
+        }
+        catch (ObjectDisposedException) when (_isDisposed)
+        {
+            // The server has stopped meanwhile.
+        }
+        catch (IOException exception)
+        {
+            LogNotShrunk(exception);
+        }
+
+        return Task.CompletedTask;
     }
 
     private void OnSpace(bool hasRoom)
@@ -574,19 +599,22 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     [LoggerMessage(2201, LogLevel.Critical, "Checkpoint of the store failed")]
     private partial void LogCheckpointFailed(Exception exception);
 
+    [LoggerMessage(2265, LogLevel.Warning, "The journal keeps its size, since its files cannot be listed")]
+    private partial void LogNotShrunk(Exception exception);
+
     [LoggerMessage(2216, LogLevel.Debug, "Gave back the space of deleted messages of group {Group}")]
     private partial void LogCompacted(GroupId group);
 
     [LoggerMessage(2217, LogLevel.Debug, "No file holds the messages any more that were to be erased")]
     private partial void LogErased();
 
-    [LoggerMessage(2223, LogLevel.Information, "Freed {Mebibytes} MiB of deleted channels")]
+    [LoggerMessage(2223, LogLevel.Information, "Freed {Mebibytes} MiB of deleted messages")]
     private partial void LogFreed(long mebibytes);
 
-    [LoggerMessage(2220, LogLevel.Warning, "No room for messages on the disk: servers that have some lead the channels of this one")]
+    [LoggerMessage(2220, LogLevel.Warning, "No room for messages on the disk: servers that have some take over what this one leads")]
     private partial void LogNoRoom();
 
-    [LoggerMessage(2221, LogLevel.Information, "Room for messages on the disk again: this server gets its share of the channels to lead")]
+    [LoggerMessage(2221, LogLevel.Information, "Room for messages on the disk again: this server leads its share again")]
     private partial void LogRoom();
 
     [LoggerMessage(2203, LogLevel.Debug, "Leads channel {Channel}")]

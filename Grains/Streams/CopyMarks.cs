@@ -49,6 +49,8 @@ internal readonly record struct RestoreMark(ulong Group, ulong Last)
     private const string GroupKey = "\nrestored as";
     private const string LastKey = "\nrestored to";
 
+    public static bool IsKey(string key) => key is GroupKey or LastKey;
+
     public static RestoreMark Read(IReadOnlyDictionary<string, ulong> logged) => new(logged.GetValueOrDefault(GroupKey), logged.GetValueOrDefault(LastKey));
 
     public SourcePosition[] ToRecords() => [new() { Source = GroupKey, Sequence = Group }, new() { Source = LastKey, Sequence = Last }];

@@ -1,3 +1,4 @@
+using System.Net;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Settings;
@@ -24,13 +25,19 @@ internal sealed class DashboardAccess(CurrentSettings settings)
         if (context.Features.Get<DashboardConnection>() is null)
         {
             await (isPage ? Refuse(context, StatusCodes.Status404NotFound) : next(context));
+            return;
         }
-        else if (credentials.Exist && !credentials.AreIn(context.Request.Headers.Authorization))
+
+        // A server without users may have a viewer. Callers on its own machine still need no login.
+        var isLocal = context.Connection.RemoteIpAddress is { } remote && IPAddress.IsLoopback(remote) && LocalName.Is(context.Request.Host.Host);
+        var needsLogin = credentials.Exist || (settings.Options.DashboardViewer is not null && !isLocal);
+        var authorization = context.Request.Headers.Authorization;
+        if (needsLogin && !credentials.IsViewerIn(authorization) && !credentials.AreIn(authorization))
         {
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"Bayou\", charset=\"UTF-8\"";
             await Refuse(context, StatusCodes.Status401Unauthorized);
         }
-        else if (!credentials.Exist && !LocalName.Is(context.Request.Host.Host))
+        else if (!needsLogin && !LocalName.Is(context.Request.Host.Host))
         {
             await Refuse(context, StatusCodes.Status403Forbidden);
         }

@@ -8,6 +8,7 @@ using Bayou.Gateway.Stan;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Monitoring;
+using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;
 using Bayou.Hosting.Logging;
@@ -62,7 +63,8 @@ internal static class CommonServices
     /// <summary>Adds the services for NATS Streaming clients.</summary>
     public static IServiceCollection AddStan(this IServiceCollection services, ServerOptions options)
     {
-        services.AddChannelAccess().AddNatsStreaming().AddSingleton<EncryptionGuard>();
+        services.AddChannelAccess().AddNatsStreaming().AddSingleton<PeerKeys>()
+            .AddSingleton(provider => ActivatorUtilities.CreateInstance<EncryptionGuard>(provider, options));
         return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
     }
 

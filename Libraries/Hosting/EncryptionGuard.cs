@@ -1,19 +1,84 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Hosting.Clustering;
+using Bayou.Hosting.Configuration;
 using Bayou.Records.Encryption;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting;
 
-/// <summary>Keeps a server from serving clients if it cannot decrypt the store, or if other servers could not read what it writes.</summary>
-internal sealed class EncryptionGuard(IGrainFactory grains, PayloadCipher? cipher = null)
+/// <summary>
+/// Keeps a server from serving clients if it cannot decrypt the store. A server with a new key stores messages as before until all servers have that key, so
+/// that each can read what the others write.
+/// </summary>
+internal sealed partial class EncryptionGuard(
+    ServerOptions options, IGrainFactory grains, PeerKeys peers, TimeProvider time, ILogger<EncryptionGuard> logger, PayloadCipher? cipher = null) : IDisposable
 {
+    private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1), time);
+
+    private IEncryptionGrain Keys => grains.GetGrain<IEncryptionGrain>(0);
+
     /// <exception cref="IOException">The messages are encrypted, and not with the key of this server.</exception>
     public async Task RequireKeyAsync()
     {
-        if (!await grains.GetGrain<IEncryptionGrain>(0).AcceptsAsync(cipher?.Fingerprint ?? ReadOnlyMemory<byte>.Empty))
+        // Released servers know the first question only, so the second is asked only where a key changes or has changed.
+        if (!(cipher is not null && peers.AnyDiffers) && await Keys.AcceptsAsync(cipher?.Fingerprint ?? ReadOnlyMemory<byte>.Empty))
         {
-            throw new IOException(cipher is null
-                ? "The messages in this store are encrypted, and there is no encryption_key"
-                : "The messages in this store are encrypted with another key than the encryption_key that was given");
+            return;
+        }
+
+        var ring = cipher is null
+            ? throw new IOException("The messages in this store are encrypted, and there is no encryption_key")
+            : await Keys.OfferAsync(MakeOffer(cipher));
+        if (ring.Verdict == KeyVerdict.Refused)
+        {
+            throw new IOException(ring.Obstacle ?? "The messages in this store are encrypted with another key than the encryption_key that was given");
+        }
+
+        if (ring.Verdict == KeyVerdict.Waiting)
+        {
+            cipher.Wait(isPlain: ring.Fingerprint.Length == 0);
+            LogWaiting(ring.Fingerprint.Length == 0 ? "in plain" : "under the previous key");
+            _ = WaitAsync(cipher);
+        }
+
+        cipher.Learn(ring.Former);
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private KeyOffer MakeOffer(PayloadCipher own) => new(own.Fingerprint.ToArray(), own.PreviousFingerprint.ToArray(), own.WrapPrevious())
+    {
+        IsOfGateway = options.Role == ServerRole.Gateway,
+        Holders = [.. peers.Holders, options.Peers?.NodeId ?? ""],
+        SeesOtherKey = peers.AnyDiffers,
+    };
+
+    private async Task WaitAsync(PayloadCipher own)
+    {
+        while (await _timer.WaitForNextTickAsync())
+        {
+            try
+            {
+                if ((await Keys.OfferAsync(MakeOffer(own))).Verdict == KeyVerdict.InForce)
+                {
+                    own.Switch();
+                    LogInForce();
+                    return;
+                }
+            }
+            catch (Exception exception)
+            {
+                LogNotAsked(exception);
+            }
         }
     }
+
+    [LoggerMessage(5084, LogLevel.Warning, "Messages are stored {How} until every server has the encryption key of this one")]
+    private partial void LogWaiting(string how);
+
+    [LoggerMessage(5085, LogLevel.Information, "Every server has the encryption key: new messages are stored under it")]
+    private partial void LogInForce();
+
+    [LoggerMessage(5086, LogLevel.Debug, "Asking whether every server has the encryption key failed")]
+    private partial void LogNotAsked(Exception exception);
 }

@@ -120,7 +120,7 @@ internal sealed class ReadinessAnnouncer(
 
         if (endpoints.Dashboard is { } dashboard)
         {
-            ServerLog.ListeningForDashboard(_server, dashboard);
+            ServerLog.ListeningForDashboard(_server, options.Gateway.DashboardTls is null ? "http" : "https", dashboard);
         }
 
         if (options.PidFile is { } pidFile)

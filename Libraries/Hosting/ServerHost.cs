@@ -53,6 +53,11 @@ internal static class ServerHost
 
         app.MapCommonPages(options);
         app.MapAdministration();
+        if (!options.Gateway.Uplink.IsUsed)
+        {
+            ClientRequests.Serve(app);
+        }
+
         return app;
     }
 
@@ -84,6 +89,7 @@ internal static class ServerHost
             Replicas = options.Replicas,
             CompactionRate = options.CompactionRate,
             CompressesStreams = options.CompressesStreams,
+            ZoneTag = options.Gateway.JetStream.UniqueTag,
             SyncsAlways = options.Gateway.JetStream.SyncsAlways,
         };
         services.AddReplicas(

@@ -26,8 +26,8 @@ internal static partial class ServerLog
     [LoggerMessage(5083, LogLevel.Information, "Listening for MQTT clients on {Scheme}://{Address}")]
     public static partial void ListeningForMqtt(ILogger logger, string scheme, System.Net.IPEndPoint address);
 
-    [LoggerMessage(5029, LogLevel.Information, "The dashboard is on http://{Address}/, and Orleans' on http://{Address}/dashboard/")]
-    public static partial void ListeningForDashboard(ILogger logger, System.Net.IPEndPoint address);
+    [LoggerMessage(5029, LogLevel.Information, "The dashboard is on {Scheme}://{Address}/, and Orleans' on {Scheme}://{Address}/dashboard/")]
+    public static partial void ListeningForDashboard(ILogger logger, string scheme, System.Net.IPEndPoint address);
 
     [LoggerMessage(5006, LogLevel.Information, "Server is ready")]
     public static partial void ServerReady(ILogger logger);
@@ -81,7 +81,7 @@ internal static partial class ServerLog
     [LoggerMessage(5032, LogLevel.Information, "Standby of group {Group} for the channels in {Location}")]
     public static partial void StandsBy(ILogger logger, string group, string location);
 
-    [LoggerMessage(5033, LogLevel.Warning, "PostgreSQL unreachable: {Reason}. Channels keep working; new clients are refused")]
+    [LoggerMessage(5033, LogLevel.Warning, "PostgreSQL unreachable: {Reason}. Publishes and deliveries go on; new clients of NATS Streaming are refused")]
     public static partial void DatabaseLost(ILogger logger, string reason);
 
     [LoggerMessage(5035, LogLevel.Warning, "{Note}")]

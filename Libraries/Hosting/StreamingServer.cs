@@ -82,7 +82,12 @@ internal sealed class StreamingServer(
         await SiloRequests.InsistAsync(gateway.RegisterAsync, cancellationToken);
         gateway.Adopt(await SiloRequests.InsistAsync(() => silo.Services.GetRequiredService<SessionDirectory>().ListAdoptedInboxesAsync(), cancellationToken));
         var (clients, subscriptions) = await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), cancellationToken);
-        ServerLog.Recovered(_logger, clients, subscriptions, replicas.Channels.Count);
+        var channels = replicas.Channels.Count(static channel => channel.Name.Shown == channel.Name.Value);
+        if (clients + channels > 0)
+        {
+            ServerLog.Recovered(_logger, clients, subscriptions, channels);
+        }
+
         deliveries.Start();
         _following = FollowAsync(_stopping.Token);
         gateway.Serve();

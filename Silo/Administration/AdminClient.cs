@@ -4,10 +4,11 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using Bayou.Silo.Commands;
+using NATS.Client.Core;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Client of a server's monitoring port. Throws <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
+/// <summary>Client of a server's pages and actions. Throws <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
 internal sealed class AdminClient : IDisposable
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
@@ -19,6 +20,7 @@ internal sealed class AdminClient : IDisposable
     public AdminClient(Uri server, TimeSpan? timeout = null)
     {
         _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = timeout ?? TimeLimit };
+        Address = _http.BaseAddress.ToString();
         if (server.UserInfo.Length > 0)
         {
             var login = Uri.UnescapeDataString(server.UserInfo);
@@ -27,6 +29,16 @@ internal sealed class AdminClient : IDisposable
                 : new AuthenticationHeaderValue("Bearer", login);
         }
     }
+
+    /// <summary>A client that goes through the client port.</summary>
+    public AdminClient(NatsOpts server, TimeSpan? timeout)
+    {
+        _http = new HttpClient(new ClientPortHandler(server)) { BaseAddress = new Uri("http://client-port"), Timeout = timeout ?? TimeLimit };
+        Address = server.Url;
+    }
+
+    /// <summary>The server's address, without a login.</summary>
+    public string Address { get; }
 
     public Task<AdminAnswer> ClusterAsync(CancellationToken cancellation) => GetAsync("cluster", cancellation);
 
@@ -86,4 +98,10 @@ internal sealed record AdminAnswer(HttpStatusCode Status, string Text, JsonEleme
     public int ExitCode => IsSuccess ? AdminExitCode.Done
         : Status == HttpStatusCode.ServiceUnavailable ? AdminExitCode.Unavailable
         : AdminExitCode.Refused;
+}
+
+/// <summary>Ends a command of several requests, one of which the server has refused.</summary>
+internal sealed class AdminRefusalException(AdminAnswer answer) : Exception(answer.Text)
+{
+    public AdminAnswer Answer => answer;
 }

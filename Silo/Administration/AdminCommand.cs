@@ -4,13 +4,13 @@ using Bayou.Silo.Commands;
 namespace Bayou.Silo.Administration;
 
 /// <summary>
-/// The commands for running servers: those that inspect and change a cluster over the monitoring port of any server, and those that send and receive messages
-/// as clients.
+/// The commands for running servers: those that inspect and change a cluster through any of its servers, and those that send and receive messages as
+/// clients.
 /// </summary>
 internal static class AdminCommand
 {
     /// <summary>Whether a command line is for such a command rather than for the server.</summary>
-    public static bool Handles(IReadOnlyList<string> args) => args is
+    public static bool Handles(IReadOnlyList<string> args) => LiveRestoreCommand.Handles(args) || args is
     [
         ClusterCommand.Name or ChannelCommand.Name or MirrorCommand.Name or BackupCommand.Name or PubCommand.Name or SubCommand.Name or ReqCommand.Name
             or KeyValueCommand.Name or ObjectCommand.Name or StreamCommand.Name or ConsumerCommand.Name or ClientCommand.Name or CompletionCommand.Name
@@ -21,9 +21,27 @@ internal static class AdminCommand
     public static async Task<int> RunAsync(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
     {
         var parsed = Create(output, errors).Parse(args);
-        return UsageErrors.TryWrite(parsed, errors)
-            ? AdminExitCode.Usage
-            : await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors });
+        try
+        {
+            return UsageErrors.TryWrite(parsed, errors)
+                ? AdminExitCode.Usage
+                : await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors, EnableDefaultExceptionHandler = false });
+        }
+        catch (AdminUsageException exception)
+        {
+            await errors.WriteLineAsync(PayloadText.Escape(exception.Message));
+            return AdminExitCode.Usage;
+        }
+        catch (OperationCanceledException)
+        {
+            // The user has pressed Ctrl+C.
+            return AdminExitCode.Refused;
+        }
+        catch (Exception exception)
+        {
+            await errors.WriteLineAsync($"Unhandled exception: {exception}");
+            return AdminExitCode.Refused;
+        }
     }
 
     /// <summary>Creates all commands, with their options.</summary>
@@ -40,6 +58,7 @@ internal static class AdminCommand
             new ChannelCommand(console, messaging).Create(),
             new MirrorCommand(console).Create(),
             new BackupCommand(console).Create(),
+            new LiveRestoreCommand(console).Create(),
             new PubCommand(messaging).Create(),
             new SubCommand(messaging).Create(),
             new ReqCommand(messaging).Create(),

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
+using System.Net;
 using System.Text.Json;
 using Bayou.Silo.Commands;
 
@@ -10,11 +10,12 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
 {
     private const string DefaultServer = "http://127.0.0.1:8222";
 
-    private readonly Option<Uri> _server = new("--server", "-s")
+    private readonly NatsLogin _login = new();
+    private readonly Option<string?> _server = new("--server", "-s")
     {
-        Description = "Monitoring address of a server: http://host:8222, http://user:password@host:8222 or http://token@host:8222",
-        DefaultValueFactory = static _ => new Uri(DefaultServer),
-        CustomParser = ParseServer,
+        Description = "Server: its client port, such as nats://user:password@host:4222, or its monitoring port, such as http://user:password@host:8222. "
+            + $"Default: NATS_URL in the environment, then the context, then {DefaultServer}",
+        HelpName = "url",
         Recursive = true,
     };
     private readonly Option<bool> _json = new("--json") { Description = "Print the answer as JSON", Recursive = true };
@@ -28,19 +29,42 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Show what would be done, and change nothing" };
 
+    public TextWriter Output => output;
+
     public TextWriter Errors => errors;
 
     /// <summary>Adds the common options to a command and its subcommands.</summary>
     public Command Extend(Command command)
     {
         command.Options.Add(_server);
+        foreach (var option in _login.Options)
+        {
+            option.Recursive = true;
+            command.Options.Add(option);
+        }
+
         command.Options.Add(_json);
         command.Options.Add(_timeout);
         return command;
     }
 
     /// <summary>Creates a client for the server that the command line names.</summary>
-    public AdminClient Connect(ParseResult parse) => new(parse.GetValue(_server)!, parse.GetValue(_timeout));
+    /// <exception cref="AdminUsageException">The address or the login cannot be read.</exception>
+    public AdminClient Connect(ParseResult parse, TimeSpan? usualTimeout = null)
+    {
+        var (named, timeout) = (parse.GetValue(_server), parse.GetValue(_timeout) ?? usualTimeout);
+        try
+        {
+            named ??= _login.IsChosen(parse) ? null : DefaultServer;
+            return named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
+                ? new AdminClient(new Uri(named), timeout)
+                : new AdminClient(_login.Read(parse, named, timeout), timeout);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw new AdminUsageException(exception.Message, exception);
+        }
+    }
 
     /// <summary>Makes a command read a page, by its path below <c>/bayou</c>.</summary>
     public Command Read(Command command, string page, Func<ParseResult, Dictionary<string, object?>> query, Func<JsonElement, string> format)
@@ -87,11 +111,11 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     }
 
     /// <summary>Sends a request and prints the answer, as JSON or through <paramref name="format"/>.</summary>
-    public async Task<int> ExecuteAsync(ParseResult parse, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format)
+    public async Task<int> ExecuteAsync(ParseResult parse, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format, TimeSpan? timeout = null)
     {
+        using var client = Connect(parse, timeout);
         try
         {
-            using var client = Connect(parse);
             var answer = await ask(client);
             if (parse.GetValue(_json))
             {
@@ -106,69 +130,52 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         }
         catch (HttpRequestException exception)
         {
-            return await ReportUnavailableAsync(parse, exception);
+            return await ReportUnavailableAsync(client, exception);
         }
     }
 
-    /// <summary>Requests a file and passes it to <paramref name="save"/>, which returns the text to print.</summary>
-    public async Task<int> DownloadAsync(ParseResult parse, string path, Func<Stream, string> save, CancellationToken cancellation)
+    /// <summary>Runs a command of several requests, which may also read or write files. A failure with those is reported behind <paramref name="failure"/>.</summary>
+    public async Task<int> RunAsync(ParseResult parse, string failure, Func<AdminClient, Task<int>> run)
     {
+        using var client = Connect(parse);
         try
         {
-            using var client = Connect(parse);
-            var (file, refusal) = await client.DownloadAsync(path, cancellation);
-            if (refusal is not null)
-            {
-                await errors.WriteAsync(AdminTables.Refusal(refusal));
-                return refusal.ExitCode;
-            }
-
-            await using (file)
-            {
-                await output.WriteAsync(save(file!));
-            }
-
-            return AdminExitCode.Done;
+            return await run(client);
+        }
+        catch (AdminRefusalException refusal)
+        {
+            await errors.WriteAsync(AdminTables.Refusal(refusal.Answer));
+            return refusal.Answer.ExitCode;
         }
         catch (HttpRequestException exception)
         {
-            return await ReportUnavailableAsync(parse, exception);
+            return await ReportUnavailableAsync(client, exception);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            await errors.WriteLineAsync($"Not saved: {exception.Message}");
+            await errors.WriteLineAsync($"{failure}: {exception.Message}");
             return AdminExitCode.Refused;
         }
     }
 
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
-    private async Task<int> ReportUnavailableAsync(ParseResult parse, HttpRequestException exception)
+    private async Task<int> ReportUnavailableAsync(AdminClient client, HttpRequestException exception)
     {
         var cause = exception.InnerException is JsonException ? exception : exception.GetBaseException();
-        await errors.WriteLineAsync($"{parse.GetValue(_server)}: {cause.Message}");
+        await errors.WriteLineAsync($"{client.Address}: {cause.Message}");
         if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
         {
             await errors.WriteLineAsync("If the certificate comes from an authority of your own, install that, or on Linux name its file in SSL_CERT_FILE.");
         }
 
-        if (exception.HttpRequestError == HttpRequestError.ConnectionError)
+        if (exception.HttpRequestError == HttpRequestError.ConnectionError && client.Address.StartsWith("http", StringComparison.Ordinal))
         {
-            await errors.WriteLineAsync("This command needs the monitoring port of a server: start one with -m 8222, or name its address with --server.");
+            await errors.WriteLineAsync($"A server has a monitoring port if it is started with -m 8222. For its client port add -s {NatsLogin.DefaultUrl}.");
         }
 
-        return AdminExitCode.Unavailable;
-    }
-
-    private static Uri? ParseServer(ArgumentResult argument)
-    {
-        var text = argument.Tokens[0].Value;
-        if (Uri.TryCreate(text, UriKind.Absolute, out var server) && server.Scheme is "http" or "https")
-        {
-            return server;
-        }
-
-        var address = text[(text.LastIndexOf('@') + 1)..];
-        argument.AddError($"\"{address}\" is no HTTP address. This command needs the monitoring port of a server, such as {DefaultServer}.");
-        return null;
+        return exception.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? AdminExitCode.Refused : AdminExitCode.Unavailable;
     }
 }
+
+/// <summary>The command line names a server or a login that cannot be used.</summary>
+internal sealed class AdminUsageException(string message, Exception cause) : Exception(message, cause);

@@ -26,8 +26,50 @@ internal static class AdminTables
         var counts = cluster.GetProperty("groups");
         return $"{table}\n{Text(counts, "total")} groups: {Text(counts, "without_quorum")} without quorum, {Text(counts, "without_leader")} without leader, "
             + $"{Text(counts, "under_replicated")} under-replicated, {Text(counts, "moving")} moving, {Text(counts, "damaged")} damaged\n"
-            + Stopped(counts) + Unanswered(cluster);
+            + Stopped(counts) + Zones(cluster) + Disks(cluster) + Unanswered(cluster);
     }
+
+    private static string Zones(JsonElement cluster)
+    {
+        var zones = cluster.GetProperty("silos").EnumerateArray().GroupBy(static silo => Text(silo, "zone"), StringComparer.Ordinal).ToList();
+        if (zones.TrueForAll(static zone => zone.Key == "-"))
+        {
+            return "";
+        }
+
+        var risks = cluster.GetProperty("zone_risks").EnumerateArray().ToDictionary(static risk => Text(risk, "zone"), StringComparer.Ordinal);
+        var table = new TextTable("ZONE", "NODES", "ITS LOSS WOULD STOP");
+        foreach (var zone in zones.OrderBy(static zone => zone.Key, StringComparer.Ordinal))
+        {
+            var stopped = risks.TryGetValue(zone.Key, out var risk) ? Describe(risk) : zone.Key == "-" ? "not known: these have no zone" : "nothing";
+            table.Add(zone.Key, string.Join(' ', zone.Select(static silo => Text(silo, "node_id"))), stopped);
+        }
+
+        return $"\n{table}";
+
+        static string Describe(JsonElement risk)
+        {
+            var names = risk.GetProperty("names").EnumerateArray().Select(TextOf).ToList();
+            var more = risk.GetProperty("count").GetInt32() - names.Count;
+            return string.Join(", ", risk.GetProperty("has_metadata").GetBoolean() ? names.Prepend("the whole cluster") : names)
+                + (more > 0 ? $" and {more} more: \"bayou cluster groups --state in_one_zone\" names all" : "");
+        }
+    }
+
+    private static string Disks(JsonElement cluster)
+    {
+        var silos = cluster.GetProperty("silos").EnumerateArray().Where(static silo => silo.TryGetProperty("disk", out _)).ToList();
+        var table = new TextTable("DISK OF", "MESSAGES", "JOURNAL", "BALLAST", "OTHER", "FREE");
+        foreach (var silo in silos)
+        {
+            string[] parts = ["messages", "journal", "ballast", "other", "free"];
+            table.Add([Text(silo, "node_id"), .. parts.Select(part => InMebibytes(silo.GetProperty("disk").GetProperty(part).GetInt64()))]);
+        }
+
+        return silos.Count == 0 ? "" : $"\n{table}";
+    }
+
+    public static string InMebibytes(long bytes) => FormattableString.Invariant($"{bytes / (double)(1 << 20):N1} MiB");
 
     private static string Stopped(JsonElement counts) => counts.TryGetProperty("stopped", out var stopped) && stopped.GetInt32() > 0
         ? $"{Text(counts, "stopped")} stopped by a fault: \"bayou cluster groups --state stopped\" names them and their servers\n"
@@ -35,7 +77,7 @@ internal static class AdminTables
 
     public static string Groups(JsonElement page)
     {
-        var table = new TextTable("GROUP", "CHANNEL", "LEADER", "TERM", "QUORUM", "REPLICAS", "");
+        var table = new TextTable("GROUP", "NAME", "LEADER", "TERM", "QUORUM", "REPLICAS", "");
         foreach (var group in page.GetProperty("groups").EnumerateArray())
         {
             table.Add(
@@ -76,7 +118,7 @@ internal static class AdminTables
             return text.ToString();
         }
 
-        var moves = new TextTable("GROUP", "CHANNEL", "FROM", "TO");
+        var moves = new TextTable("GROUP", "NAME", "FROM", "TO");
         foreach (var move in replicas.EnumerateArray())
         {
             moves.Add(Text(move, "group"), NameOf(move), Text(move, "from"), Text(move, "to"));

@@ -1,56 +1,158 @@
 using System.CommandLine;
+using System.Globalization;
 using Bayou.Grains.Backups;
+using Bayou.Grains.Interfaces;
+using Bayou.Silo.Backups;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary><c>bayou backup</c>: writes what the channels of a running server or cluster hold to a file.</summary>
+/// <summary><c>bayou backup</c>: writes what a running server or cluster holds to a file, or adds it to a repository of generations.</summary>
 internal sealed class BackupCommand(AdminConsole console)
 {
     public const string Name = "backup";
 
     private const string StandardOutput = "-";
 
-    private readonly Argument<string> _file = new("file")
+    private readonly Argument<string?> _file = new("file")
     {
         Description = "File to write, which replaces an older one once it is complete; - for standard output",
+        Arity = ArgumentArity.ZeroOrOne,
     };
-    private readonly Option<string?> _channel = new("--channel") { Description = "Channel, stream, or pattern such as orders.> (default: all)" };
+    private readonly Option<string?> _channel = new("--channel", "--stream") { Description = "Channel, stream, or pattern such as orders.> (default: all)" };
+    private readonly Option<string?> _to = new("--to")
+    {
+        Description = "Instead of a file: a directory, or s3://bucket/folder, that gets a generation with only what is new",
+        HelpName = "place",
+    };
+    private readonly Option<int> _keep = new("--keep") { Description = "Generations that stay there", DefaultValueFactory = static _ => 24 };
+    private readonly Option<string?> _list = new("--list") { Description = "List the generations in a place", HelpName = "place" };
+    private readonly Option<string?> _verify = new("--verify") { Description = "Read and check all generations in a place", HelpName = "place" };
 
     public Command Create()
     {
-        var command = console.Extend(new Command(Name, "Save channels and streams to a file for \"bayou restore\"") { _file, _channel });
-        command.SetAction((parse, cancellation) => console.DownloadAsync(
-            parse, $"backup?channel={Uri.EscapeDataString(parse.GetValue(_channel) ?? "")}", answer => Save(answer, parse.GetValue(_file)!), cancellation));
+        var command = console.Extend(new Command(Name, "Save channels and streams for \"bayou restore\"") { _file, _channel, _to, _keep, _list, _verify });
+        command.Validators.Add(result =>
+        {
+            if (((string?[])[result.GetValue(_file), result.GetValue(_to), result.GetValue(_list), result.GetValue(_verify)]).Count(static one => one is not null)
+                != 1)
+            {
+                result.AddError("Name a file, or give one of --to, --list and --verify.");
+            }
+        });
+        _keep.Validators.Add(static result =>
+        {
+            if (result.Tokens is [var token] && int.TryParse(token.Value, CultureInfo.InvariantCulture, out var count) && count < 1)
+            {
+                result.AddError("--keep is at least 1.");
+            }
+        });
+        command.SetAction((parse, cancellation) =>
+            parse.GetValue(_to) is { } place ? console.RunAsync(parse, "Not saved", client => AddAsync(parse, place, client, cancellation))
+            : parse.GetValue(_file) is { } file ? console.RunAsync(parse, "Not saved", client => SaveAsync(parse, file, client, cancellation))
+            : console.RunAsync(parse, "Not read", _ => ListAsync(parse.GetValue(_list) ?? parse.GetValue(_verify)!, parse.GetValue(_verify) is not null)));
         return command;
     }
 
-    /// <summary>Saves the backup and returns a line about it.</summary>
-    private static string Save(Stream answer, string file)
+    /// <summary>Saves the backup, and returns when it was taken and a line about it.</summary>
+    private static (DateTimeOffset TakenAt, string Line) Save(Stream answer, string file)
     {
         if (file == StandardOutput)
         {
             using var output = Console.OpenStandardOutput();
-            new BackupReader(answer, output).ReadToEnd();
-            return "";
+            var reader = new BackupReader(answer, output);
+            reader.ReadToEnd();
+            return (reader.TakenAt, "");
         }
 
         var unfinished = file + ".part";
         try
         {
             BackupSummary saved;
+            BackupReader reader;
             using (var output = File.Create(unfinished))
             {
-                saved = new BackupReader(answer, output).ReadToEnd();
+                reader = new BackupReader(answer, output);
+                saved = reader.ReadToEnd();
                 output.Flush(flushToDisk: true);
             }
 
             File.Move(unfinished, file, overwrite: true);
-            return $"Saved. Channels: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n";
+            return (reader.TakenAt, $"Saved. Channels: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
         }
         catch (IOException)
         {
             File.Delete(unfinished);
             throw;
         }
+    }
+
+    private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
+    {
+        var (file, refusal) = await client.DownloadAsync($"backup?channel={Uri.EscapeDataString(parse.GetValue(_channel) ?? "")}", cancellation);
+        await using (file ?? throw new AdminRefusalException(refusal!))
+        {
+            var (takenAt, line) = Save(file, path);
+            await console.Output.WriteAsync(line);
+            return await ReportAsync(parse, client, takenAt, cancellation);
+        }
+    }
+
+    private async Task<int> AddAsync(ParseResult parse, string place, AdminClient client, CancellationToken cancellation)
+    {
+        using var folder = BackupPlace.Open(place);
+        var added = await new BackupRepository(folder).AddAsync(
+            new RemoteBackupSource(client, cancellation), parse.GetValue(_channel) ?? ChannelPattern.All, parse.GetValue(_keep), console.Errors.WriteLine);
+        var generation = added.Generation;
+        await console.Output.WriteLineAsync(
+            $"Saved generation {generation.Name}. Streams: {generation.Streams.Count}, bytes: {generation.Bytes}, written: {added.WrittenBytes}, "
+            + $"generations removed: {added.Removed}");
+        return await ReportAsync(parse, client, generation.TakenAt, cancellation);
+    }
+
+    /// <summary>Tells the cluster of a backup of everything, for its metric. The backup is good even if that fails, as it does with an older server.</summary>
+    private async Task<int> ReportAsync(ParseResult parse, AdminClient client, DateTimeOffset takenAt, CancellationToken cancellation)
+    {
+        try
+        {
+            if (parse.GetValue(_channel) is null or ChannelPattern.All
+                && await client.ActAsync("backup/saved", new Dictionary<string, object?> { ["taken_at"] = takenAt }, cancellation) is { IsSuccess: false } no)
+            {
+                await console.Errors.WriteAsync($"The metric of the backup's age stays as it was. {AdminTables.Refusal(no)}");
+            }
+        }
+        catch (HttpRequestException exception)
+        {
+            await console.Errors.WriteLineAsync($"The metric of the backup's age stays as it was. {exception.Message}");
+        }
+
+        return AdminExitCode.Done;
+    }
+
+    private async Task<int> ListAsync(string place, bool verifies)
+    {
+        using var folder = BackupPlace.Open(place);
+        var repository = new BackupRepository(folder);
+        var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
+        var (table, results, faults) = (new TextTable("GENERATION", "STREAMS", "BYTES", "STATE"), new Dictionary<string, string?>(), new List<string>());
+        foreach (var name in names)
+        {
+            try
+            {
+                var generation = await repository.OpenAsync(name);
+                var own = verifies ? await generation.VerifyAsync(results) : [];
+                faults.AddRange(own);
+                table.Add(name, $"{generation.Streams.Count}", $"{generation.Bytes}", own.Count > 0 ? "damaged" : verifies ? "good" : "not checked");
+            }
+            catch (IOException exception)
+            {
+                faults.Add(exception.Message);
+                table.Add(name, "-", "-", "damaged");
+            }
+        }
+
+        await console.Output.WriteAsync(table.ToString());
+        await console.Errors.WriteAsync(string.Concat(faults.Distinct().Select(static fault => fault + "\n")));
+        return faults.Count == 0 ? AdminExitCode.Done : AdminExitCode.Refused;
     }
 }

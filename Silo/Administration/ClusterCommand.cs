@@ -23,9 +23,11 @@ internal sealed class ClusterCommand(AdminConsole console)
             Status(),
             Groups(),
             Transfer(),
-            NodeAction("drain", "Move the leadership of all channels away from a node, until it is added again", AdminWait.IsDrained),
+            NodeAction("drain", "Move all leaderships away from a node, until it is added again", AdminWait.IsDrained),
             NodeAction("add", "Give a node its share of replicas and leaders; ends a drain or a removal", AdminWait.IsSettled),
             NodeAction("remove", "Move all replicas of a node to other nodes, then remove it from the cluster", AdminWait.IsRemoved),
+            Balance(),
+            Keys(),
         };
         return console.Extend(command);
     }
@@ -40,11 +42,14 @@ internal sealed class ClusterCommand(AdminConsole console)
     private Command Groups()
     {
         var state = new Option<string?>("--state") { Description = "Only groups in this state" };
-        state.AcceptOnlyFromAmong("damaged", "moving", "no_leader", "no_quorum", "stopped", "under_replicated");
-        var channel = new Option<string?>("--channel") { Description = "Only the group of this channel" };
+        state.AcceptOnlyFromAmong("damaged", "in_one_zone", "moving", "no_leader", "no_quorum", "stopped", "under_replicated");
+        var channel = new Option<string?>("--channel", "--stream") { Description = "Only the group of this stream or channel" };
         var offset = new Option<int>("--offset") { Description = "Groups to skip" };
         var limit = new Option<int>("--limit") { Description = "Maximum number of groups", DefaultValueFactory = static _ => 1024 };
-        var command = new Command("groups", "List groups with their replicas: one for each channel, one for the metadata") { state, channel, offset, limit };
+        var command = new Command("groups", "List groups with their replicas: one for each stream or channel, one for the metadata")
+        {
+            state, channel, offset, limit,
+        };
         command.SetAction((parse, cancellation) => console.ExecuteAsync(
             parse,
             parse.GetValue(state) is null ? parse.GetValue(channel) : null,
@@ -60,7 +65,7 @@ internal sealed class ClusterCommand(AdminConsole console)
 
     private Command Transfer()
     {
-        var group = new Argument<string>("group") { Description = "Number of the group, or name of its channel" };
+        var group = new Argument<string>("group") { Description = "Number of the group, or name of its stream or channel" };
         var to = new Option<string?>("--to") { Description = "New leader (default: the node that leads the fewest groups)" };
         var command = new Command("transfer", "Move the leadership of a group to another node") { group, to, console.DryRun };
         command.SetAction((parse, cancellation) => console.ExecuteAsync(
@@ -78,23 +83,38 @@ internal sealed class ClusterCommand(AdminConsole console)
         return command;
     }
 
+    private Command Balance()
+    {
+        var command = new Command("balance", "Spread replicas over the zones and evenly over the nodes, which then share the leaders")
+        {
+            console.DryRun, _noWait, _timeout,
+        };
+        command.SetAction((parse, cancellation) => ActAsync(parse, "balance", node: null, AdminWait.IsSettled, cancellation));
+        return command;
+    }
+
+    private Command Keys()
+    {
+        var command = new Command("keys", "Read all messages, and count those under the encryption key, under former keys, and in plain");
+        command.SetAction((parse, cancellation) =>
+            console.ExecuteAsync(parse, client => client.GetAsync("keys", cancellation), KeyTable.Of, timeout: TimeSpan.FromDays(1)));
+        return command;
+    }
+
     private Command NodeAction(string action, string description, Func<JsonElement, string, bool> isDone)
     {
         var command = new Command(action, description) { _node, console.DryRun, _noWait, _timeout };
-        command.SetAction(async (parse, cancellation) =>
-        {
-            var node = parse.GetValue(_node)!;
-            var exitCode = await console.ExecuteAsync(
-                parse,
-                client =>
-                    client.ActAsync($"cluster/{action}", new Dictionary<string, object?> { ["node_id"] = node, ["dry_run"] = parse.GetValue(console.DryRun) },
-                        cancellation),
-                AdminTables.Action);
-            return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
-                ? exitCode
-                : await WaitAsync(parse, node, isDone, cancellation);
-        });
+        command.SetAction((parse, cancellation) => ActAsync(parse, action, parse.GetValue(_node), isDone, cancellation));
         return command;
+    }
+
+    private async Task<int> ActAsync(ParseResult parse, string action, string? node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
+    {
+        var request = new Dictionary<string, object?> { ["node_id"] = node, ["dry_run"] = parse.GetValue(console.DryRun) };
+        var exitCode = await console.ExecuteAsync(parse, client => client.ActAsync($"cluster/{action}", request, cancellation), AdminTables.Action);
+        return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
+            ? exitCode
+            : await WaitAsync(parse, node ?? "", isDone, cancellation);
     }
 
     /// <summary>Polls until the action is done. A removed server stops, and so no longer answers.</summary>

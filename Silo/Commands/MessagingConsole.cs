@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Net.Security;
-using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using Bayou.Client;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
@@ -12,36 +9,19 @@ namespace Bayou.Silo.Commands;
 /// <summary>Common part of the commands that send and receive messages: choice of the server, the connection, and the exit code of a failure.</summary>
 internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
 {
-    /// <summary>The variable that other NATS tools use, too.</summary>
-    private const string UrlVariable = "NATS_URL";
-    private const string DefaultUrl = "nats://127.0.0.1:4222";
-
     /// <summary>JetStream's error code.</summary>
     private const int StreamNotFound = 10059;
-
-    private static readonly TimeSpan ReconnectWait = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Time to wait after a command for a server error that may still be on its way; errors arrive apart from the answers to requests.</summary>
     private static readonly TimeSpan RefusalWait = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Connect timeout; long, since a busy server may be slow to greet.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
-
     private readonly Option<string?> _server = new("--server", "-s")
     {
-        Description = $"Server, such as {DefaultUrl}, tls://host or nats://user:password@host; separated by commas. "
-            + $"Default: {UrlVariable} in the environment, then the context, then this machine",
+        Description = $"Server, such as {NatsLogin.DefaultUrl}, tls://host or nats://user:password@host; separated by commas. "
+            + "Default: NATS_URL in the environment, then the context, then this machine",
         HelpName = "url",
     };
-    private readonly Option<string?> _certificate = new("--tlscert") { Description = "Certificate of this client, PEM", HelpName = "file" };
-    private readonly Option<string?> _key = new("--tlskey") { Description = "Its private key, PEM", HelpName = "file" };
-    private readonly Option<string?> _authorities = new("--tlscacert") { Description = "Root certificates of the server, PEM", HelpName = "file" };
-    private readonly Option<string?> _credentials = new("--creds") { Description = "A user's JWT and key, as nsc writes them", HelpName = "file" };
-    private readonly Option<string?> _context = new("--context")
-    {
-        Description = "A context of the nats command. Default: NATS_CONTEXT in the environment, then the selected one, unless a server is named",
-        HelpName = "name",
-    };
+    private readonly NatsLogin _login = new();
     private string? _result;
 
     /// <summary>How long to wait for the server.</summary>
@@ -79,7 +59,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     /// <summary>Adds the common options to a command.</summary>
     public Command Extend(Command command)
     {
-        foreach (var option in (Option[])[_server, _context, _credentials, _certificate, _key, _authorities, Timeout])
+        foreach (var option in (Option[])[_server, .. _login.Options, Timeout])
         {
             command.Options.Add(option);
         }
@@ -93,7 +73,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         NatsOpts options;
         try
         {
-            options = ReadOptions(parse);
+            options = _login.Read(parse, parse.GetValue(_server), parse.GetValue(Timeout));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
         {
@@ -179,57 +159,6 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     {
         await errors.WriteLineAsync(PayloadText.Escape(reason));
         return exitCode;
-    }
-
-    private static string? Variable(string name) => NatsContext.Given(Environment.GetEnvironmentVariable(name));
-
-    /// <summary>With a file of authorities the client library judges certificates itself, and gives no reason for a refusal. Its verdict stays.</summary>
-    private static ValueTask ExplainRefusals(SslClientAuthenticationOptions handshake, string authorities)
-    {
-        if (handshake.RemoteCertificateValidationCallback is { } accepts)
-        {
-            handshake.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) => accepts(sender, certificate, chain, errors)
-                ? true
-                : throw new AuthenticationException(
-                    certificate is not X509Certificate2 given ? "the server sent no certificate"
-                    : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? $"the certificate \"{given.Subject}\" is not for {handshake.TargetHost}"
-                    : chain?.ChainStatus.Any(static one => one.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)) == true
-                        ? $"the certificate \"{given.Subject}\" or its authority has expired, or is not valid yet"
-                    : $"the certificate \"{given.Subject}\" is signed by \"{given.Issuer}\", and no authority in {authorities} vouches for it");
-        }
-
-        return ValueTask.CompletedTask;
-    }
-
-    private NatsOpts ReadOptions(ParseResult parse)
-    {
-        // The login of the selected context is not sent to another server that the user has named.
-        var (named, contextName) = (parse.GetValue(_server), parse.GetValue(_context) ?? Variable("NATS_CONTEXT"));
-        named ??= parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
-        var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
-        var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
-        var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url[(url.LastIndexOf('@') + 1)..]}\" is no address such as {DefaultUrl}.");
-        var authorities = NatsContext.Find(parse.GetValue(_authorities) ?? context.Ca);
-        return new NatsOpts
-        {
-            Url = servers.Addresses,
-            Name = "bayou",
-            AuthOpts = NatsContext.Find(parse.GetValue(_credentials) ?? Variable("NATS_CREDS")) is { } file ? servers.Login with { CredsFile = file }
-                : servers.Login.IsAnonymous ? context.ToLogin()
-                : servers.Login,
-            TlsOpts = new NatsTlsOpts
-            {
-                CertFile = NatsContext.Find(parse.GetValue(_certificate) ?? context.Cert),
-                KeyFile = NatsContext.Find(parse.GetValue(_key) ?? context.Key),
-                CaFile = authorities,
-                ConfigureClientAuthentication = authorities is null ? null : handshake => ExplainRefusals(handshake, authorities),
-                Mode = context.TlsFirst ? TlsMode.Implicit : TlsMode.Auto,
-            },
-            InboxPrefix = NatsContext.Given(context.InboxPrefix) ?? NatsOpts.Default.InboxPrefix,
-            ConnectTimeout = parse.GetValue(Timeout) ?? ConnectTimeout,
-            RequestTimeout = parse.GetValue(Timeout) ?? NatsOpts.Default.RequestTimeout,
-            ReconnectWaitMin = ReconnectWait,
-        };
     }
 }
 

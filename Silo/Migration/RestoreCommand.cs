@@ -4,6 +4,7 @@ using Bayou.Gateway.JetStream.Backups;
 using Bayou.Grains.Backups;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
+using Bayou.Silo.Backups;
 
 namespace Bayou.Silo.Migration;
 
@@ -14,30 +15,43 @@ internal static class RestoreCommand
 
     private static readonly Option<string> FromOption = new("--from")
     {
-        Description = "The backup; - for standard input.",
-        HelpName = "file",
+        Description = "The backup: a file, - for standard input, a directory, or s3://bucket/folder.",
+        HelpName = "place",
         Required = true,
     };
 
-    private static Command Command => new(
+    private static Command CreateCommand(BackupPlace place) => place.AddTo(new(
         Name,
         """
         Create a store from a backup that "bayou backup" has written.
 
         Add the options of the server that will use the new store: -c or -sc for its configuration, -cid for the cluster id, and
         -dir for the directory to create.
+
+        With --server, streams are restored into a running cluster instead: see "bayou restore --server URL --help".
         """)
     {
         FromOption,
-    };
+    });
 
     /// <summary>Returns the exit code: 0, or 1 for a backup that cannot be restored, or 2 for a wrong command line.</summary>
-    public static Task<int> RunAsync(IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error) =>
-        StoreCommand.RunAsync(Command, arguments, environment, output, error, (parsed, options) => RestoreAsync(parsed.GetValue(FromOption)!, options, output));
-
-    private static async Task RestoreAsync(string file, ServerOptions options, TextWriter output)
+    public static Task<int> RunAsync(IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error)
     {
-        await using var source = file == "-" ? Console.OpenStandardInput() : File.OpenRead(file);
+        var place = new BackupPlace();
+        return StoreCommand.RunAsync(
+            CreateCommand(place), arguments, environment, output, error, (parsed, options) => RestoreAsync(parsed, place, options, output));
+    }
+
+    private static async Task RestoreAsync(ParseResult parsed, BackupPlace place, ServerOptions options, TextWriter output)
+    {
+        var from = parsed.GetValue(FromOption)!;
+        using var folder = BackupPlace.IsRepository(from) ? BackupPlace.Open(from) : null;
+        var generation = folder is null ? null : await place.SelectAsync(parsed, folder);
+        await (generation is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(generation));
+        await using var source = generation is not null ? GenerationStream.Open(generation, isStateFirst: false)
+            : place.IsChosen(parsed) ? throw new IOException("A file is restored whole. Generations, accounts and streams are chosen in a directory or bucket.")
+            : from == "-" ? Console.OpenStandardInput()
+            : File.OpenRead(from);
         var backup = new BackupReader(source);
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{backup.ClusterId}\", of {backup.TakenAt:u}"));
         if (backup.ClusterId != options.Streaming.ClusterId)

@@ -6,10 +6,15 @@ namespace Bayou.Storage.Disk;
 /// </summary>
 internal sealed class DiskSpace
 {
-    private const string BallastPath = "BALLAST";
+    public const string BallastPath = "BALLAST";
 
     /// <summary>The ballast takes at most one part in this many of the disk; more would itself cause a shortage.</summary>
     private const int BallastShare = 100;
+
+    /// <summary>Above this size the ballast grows by only one part in <see cref="LargeBallastShare"/> of the disk.</summary>
+    private const long SmallBallastBytes = 24 << 20;
+
+    private const int LargeBallastShare = 1000;
 
     /// <summary>Batches that may still be written, to the journal and then to segments, once publishes are refused.</summary>
     private const int BatchesUnderWay = 4;
@@ -36,7 +41,10 @@ internal sealed class DiskSpace
         {
             var wanted = options.AdmissionFreePercent == 0 ? 0 : (long)BatchesUnderWay * options.MaxBatchBytes;
             _threshold = Math.Max(disk.CapacityBytes / 100 * options.AdmissionFreePercent, wanted);
-            _ballastBytes = Math.Min(options.BallastBytes, disk.CapacityBytes / BallastShare);
+
+            // A store that may hold little has little to write when it makes room.
+            var large = Math.Min(disk.CapacityBytes / LargeBallastShare, options.LimitBytes / BallastShare);
+            _ballastBytes = Math.Min(options.BallastBytes, Math.Min(disk.CapacityBytes / BallastShare, Math.Max(SmallBallastBytes, large)));
         }
 
         _lookEveryBytes = Math.Min(LookEveryBytes, _threshold / BatchesUnderWay);
@@ -44,6 +52,11 @@ internal sealed class DiskSpace
 
         // The first batch checks the free space again: by then BecameLow is set.
         _batches = LookEveryBatches;
+        if (disk.LengthOf(BallastPath) > _ballastBytes)
+        {
+            disk.Delete(BallastPath);
+        }
+
         TryRestoreBallast();
     }
 

@@ -84,6 +84,9 @@ public sealed class RealDisk : IDisk
         Calls.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(target))!);
     }
 
+    /// <summary>Makes the names in a directory outside any store durable.</summary>
+    public static void SyncFolder(string path) => Calls.SyncDirectory(Path.GetFullPath(path));
+
     public long FreeBytes => Calls.Measure(_root).FreeBytes;
 
     public long CapacityBytes => Calls.Measure(_root).CapacityBytes;

@@ -38,6 +38,8 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
             ["ACCOUNT", "PURGE", var account] => (ApiOperation.AccountPurge, () => PurgeAsync(account)),
             ["ACCOUNT", "STREAM", "MOVE", var account, var stream] =>
                 (ApiOperation.StreamUpdate, () => InClusterAsync(body, peer => MoveAsync(account, stream, peer))),
+            ["ACCOUNT", "STREAM", "CANCEL_MOVE", var account, var stream] =>
+                (ApiOperation.StreamUpdate, () => InClusterAsync("{}"u8.ToArray(), _ => CancelMoveAsync(account, stream))),
             ["META", "LEADER", "STEPDOWN"] => (ApiOperation.MetaLeaderStepdown, () => StepDownAsync(body)),
             ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
             ["SERVER", "EVACUATE"] => (ApiOperation.MetaServerEvacuate, () => WithServerAsync(body, EvacuateAsync)),
@@ -68,7 +70,10 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
     private async Task<object> StepDownAsync(byte[] body) => system.Streams.Account.ServerCount == 1
         ? ApiErrors.ClusterRequired
         : await StepDownRequest.HandleAsync(
-            body, replicas is null ? null : await replicas.DescribeAsync(channel: null), ClusterName, successor => Cluster.StepDownAsync(null, successor));
+            body,
+            replicas is null ? null : await replicas.DescribeAsync(channel: null),
+            ClusterName,
+            placement => system.Streams.Account.StepDownAsync(channel: null, placement));
 
     private async Task<object> MoveAsync(string account, string name, PeerRequest request)
     {
@@ -78,10 +83,19 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
         }
 
         var streams = find(account).Streams;
-        return request is not { Named: not null, Tags: null }
-            ? ApiErrors.BadRequest with { Description = "name the server to move away from; for tags, update the stream's placement" }
+        return request is { Named: null, Tags: null }
+            ? ApiErrors.BadRequest with { Description = "name the server to move away from, or the tags to move to" }
             : await streams.Account.MoveAsync(name, request) ?? (object)await streams.DescribeAsync(AccountStreams.Shown(stream));
     }
+
+    /// <summary>As in nats-server, a placement that has caused the move goes with it.</summary>
+    private async Task<object> CancelMoveAsync(string account, string name) =>
+        !ChannelKey.IsName(name) ? ApiErrors.StreamNotFound : await Cluster.CancelMoveAsync(ChannelKey.PrefixOf(account) + name) switch
+        {
+            { Outcome: StreamOutcome.Done, Stream: { } stream, UnmetTags: null } => await find(account).Streams.DescribeAsync(AccountStreams.Shown(stream)),
+            { Outcome: StreamOutcome.Done, Stream: { } stream } => await find(account).Streams.ForgetPlacementAsync(AccountStreams.Shown(stream)),
+            var refused => StreamRequests.ErrorOf(refused),
+        };
 
     private async Task<object> RemoveAsync(string server)
     {
@@ -106,7 +120,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
                 return StreamRequests.ErrorOf(change);
             }
 
-            staying += change.Outcome == StreamOutcome.NoServers ? 1 : 0;
+            staying += change.Outcome is StreamOutcome.NoServers or StreamOutcome.NoZones ? 1 : 0;
         }
 
         return staying == 0 ? new Done() : ApiErrors.PeerRemap with { Description = $"{ApiErrors.PeerRemap.Description} for {staying} streams" };

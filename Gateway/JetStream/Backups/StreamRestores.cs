@@ -88,19 +88,6 @@ internal sealed partial class StreamRestores(
         // Nothing to flush: each chunk is handled on arrival.
     }
 
-    private static StreamSettings Plain(StreamSettings stream) => new()
-    {
-        Name = stream.Name,
-        Channel = stream.Channel,
-        Replicas = stream.Replicas,
-        Tags = stream.Tags,
-        MaxMessagesPerSubject = stream.MaxMessagesPerSubject,
-        DuplicateWindow = stream.DuplicateWindow,
-        Created = stream.Created,
-        Config = stream.Config,
-        IsCapturing = stream.IsCapturing,
-    };
-
     /// <summary>Under the restore's lock. After a refusal every chunk gets the same error, since some clients read only the last answer.</summary>
     private void OnChunk(string subject, Restore restore, in PublishedMessage chunk)
     {
@@ -264,7 +251,7 @@ internal sealed partial class StreamRestores(
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
         wanted = OwnWindow.Write(wanted, backup.Memory?.OwnWindow);
-        var created = await streams.Account.CreateAsync(Plain(wanted));
+        var created = await streams.Account.CreateAsync(wanted.ForRestore());
         if (created is not { Outcome: StreamOutcome.Done, Stream: { } stream })
         {
             return created.Outcome == StreamOutcome.Exists ? ApiErrors.StreamNameExistRestoreFailed : StreamRequests.ErrorOf(created);

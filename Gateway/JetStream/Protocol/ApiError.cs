@@ -84,6 +84,7 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerMaxDeliverBackoff = new(400, 10116, "max deliver is required to be > length of backoff values");
     public static readonly ApiError ConsumerReplicasExceedsStream = new(400, 10126, "consumer config replica count exceeds parent stream");
     public static readonly ApiError ConsumerNameContainsPathSeparators = new(400, 10127, "Consumer name can not contain path separators");
+    public static readonly ApiError StreamMoveNotInProgress = new(400, 10129, "stream move not in progress");
     public static readonly ApiError StreamNameContainsPathSeparators = new(400, 10128, "Stream name can not contain path separators");
     public static readonly ApiError ConsumerCreateFilterSubjectMismatch =
         new(400, 10131, "Consumer create request did not match filtered subject from create subject");

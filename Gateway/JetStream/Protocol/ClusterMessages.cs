@@ -80,8 +80,8 @@ internal sealed record StepDownRequest
     /// <param name="body">The request.</param>
     /// <param name="group">The group as it is; null if that is not known here.</param>
     /// <param name="cluster">The name of the cluster.</param>
-    /// <param name="stepDown">Moves the leadership to the named server, or to any; returns the reason if it cannot.</param>
-    public static async Task<object> HandleAsync(ReadOnlyMemory<byte> body, GroupStats? group, string? cluster, Func<string?, Task<string?>> stepDown)
+    /// <param name="stepDown">Moves the leadership to the preferred server, or to any with the tags; returns the reason if it cannot.</param>
+    public static async Task<object> HandleAsync(ReadOnlyMemory<byte> body, GroupStats? group, string? cluster, Func<Placement, Task<string?>> stepDown)
     {
         if (RequestBodies.Check<StepDownRequest>(body) is { } error)
         {
@@ -91,11 +91,10 @@ internal sealed record StepDownRequest
         var placement = ApiJson.Read<StepDownRequest>(body.Span).Placement ?? new();
         var reason = placement switch
         {
-            _ when placement.Tags is not null => "a leader cannot be chosen by tags; name a preferred server",
             _ when (placement.Cluster ?? cluster) != cluster => "no replacement peer connected",
             { Preferred: { } name } when name == group?.Leader => $"preferred server \"{name}\" is already leader",
             { Preferred: { } name } when group?.Followers.All(follower => follower.Name != name) == true => $"preferred server \"{name}\" not known",
-            _ => await stepDown(placement.Preferred),
+            _ => await stepDown(placement),
         };
         return reason is null ? new Done() : ApiErrors.ClusterNoPeers with { Description = reason };
     }

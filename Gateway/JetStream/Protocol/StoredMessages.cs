@@ -41,16 +41,5 @@ internal sealed class StoredMessages(RecordEncryption encryption)
     }
 
     /// <summary>Takes in a message of a backup or another system: marks its sender as unverified, and encrypts it if the store is encrypted.</summary>
-    public StoredMessage Seal(StoredMessage message)
-    {
-        message = SenderHeader.Distrust(message);
-        if (_cipher is null)
-        {
-            return message;
-        }
-
-        var payload = new byte[message.Payload.Length + PayloadCipher.OverheadBytes];
-        _cipher.Encrypt(message.Payload, payload);
-        return message with { Headers = encryption.SealHeaders(message.Headers).ToArray(), Payload = payload, IsEncrypted = true };
-    }
+    public StoredMessage Seal(StoredMessage message) => encryption.Seal(SenderHeader.Distrust(message));
 }

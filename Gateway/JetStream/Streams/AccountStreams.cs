@@ -90,12 +90,13 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         : null;
 
     /// <inheritdoc cref="IStreamsGrain.StepDownAsync"/>
-    public Task<string?> StepDownAsync(StreamSettings stream, string? successor) => Streams.StepDownAsync(stream.Channel, successor);
+    public Task<string?> StepDownAsync(string? channel, Placement placement) =>
+        placement is { Preferred: null, Tags: { } tags } ? Streams.StepDownToAsync(channel, [.. tags]) : Streams.StepDownAsync(channel, placement.Preferred);
 
     /// <summary>Begins to move the replica that the request's server has of a stream to another server; returns the error if it cannot.</summary>
-    public async Task<ApiError?> MoveAsync(string name, PeerRequest request) => request.FindAmong(await Streams.ListServersAsync()) is not { } server
-        ? ApiErrors.ClusterPeerNotMember
-        : await Streams.MoveReplicaAsync(KeyOf(name), server) switch
+    public async Task<ApiError?> MoveAsync(string name, PeerRequest request) =>
+        request.FindAmong(await Streams.ListServersAsync()) is var server && server is null && request.Named is not null ? ApiErrors.ClusterPeerNotMember
+        : await (request.Tags is { } tags ? Streams.MoveReplicaToAsync(KeyOf(name), server, [.. tags]) : Streams.MoveReplicaAsync(KeyOf(name), server!)) switch
         {
             { Outcome: StreamOutcome.Done } => null,
             { Outcome: StreamOutcome.NoServers } => ApiErrors.PeerRemap,

@@ -227,6 +227,10 @@ internal sealed class StreamRequests(
         return await DescribeAsync(change.Stream!, new StreamQuestion(FollowsChange: true));
     }
 
+    /// <summary>Takes the placement out of a stream's configuration, and describes the stream.</summary>
+    public Task<object> ForgetPlacementAsync(StreamSettings stream) =>
+        UpdateAsync(stream, ApiJson.Write(SettingsCodec.ConfigOf(stream) with { Placement = null }));
+
     public async Task<object> DeleteAsync(StreamSettings stream)
     {
         if (!stream.IsCapturing)
@@ -248,7 +252,7 @@ internal sealed class StreamRequests(
     public async Task<object> StepDownAsync(StreamSettings stream, ReadOnlyMemory<byte> body) => account.ServerCount == 1
         ? ApiErrors.ClusterRequired
         : await StepDownRequest.HandleAsync(
-            body, GroupOf(await InspectAsync(stream, new StreamQuestion())), ClusterName, successor => account.StepDownAsync(stream, successor));
+            body, GroupOf(await InspectAsync(stream, new StreamQuestion())), ClusterName, placement => account.StepDownAsync(stream.Channel, placement));
 
     /// <summary>Moves a replica to another server. nats-server removes it even if no other server can take it; here it stays then.</summary>
     private async Task<object> RemovePeerAsync(StreamSettings stream, ReadOnlyMemory<byte> body) =>
@@ -281,6 +285,8 @@ internal sealed class StreamRequests(
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
         StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + Explain(change.UnmetTags) },
+        StreamOutcome.NoZones => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + ", server tag not unique" },
+        StreamOutcome.NoMove => ApiErrors.StreamMoveNotInProgress,
         StreamOutcome.NoReplicaThere => ApiErrors.ClusterPeerNotMember,
         _ => ApiErrors.ClusterNotAvail with { Description = change.Reason.Length > 0 ? change.Reason : ApiErrors.ClusterNotAvail.Description },
     };

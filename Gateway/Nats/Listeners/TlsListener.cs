@@ -1,4 +1,5 @@
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
@@ -26,9 +27,15 @@ internal static class TlsListener
     /// <summary>TLS for MQTT clients: the handshake comes first.</summary>
     public static void UseTlsOfMqtt(this ListenOptions listener) => listener.UseTls("mqtt ", static settings => settings.MqttTls);
 
-    /// <summary>TLS for routes: the handshake comes first, as other servers expect.</summary>
-    public static void UseTlsOfRoutes(this ListenOptions listener) =>
+    /// <summary>TLS for routes: the handshake comes first, as other servers expect. While a cluster gets TLS, calls without it are taken too.</summary>
+    public static void UseTlsOfRoutes(this ListenOptions listener)
+    {
+        var services = listener.ApplicationServices;
+        var (settings, time) = (services.GetRequiredService<ReloadableSettings>(), services.GetRequiredService<TimeProvider>());
+        listener.Use(secure => connection => settings.Now.RequiresRouteTls ? secure(connection) : OptionalTls.SortAsync(
+            connection, secure, ActivatorUtilities.GetServiceOrCreateInstance<RouteConnectionHandler>(services).OnConnectedAsync, time));
         listener.UseTls("route ", static settings => settings.RouteTls);
+    }
 
     /// <summary>TLS for leaves: INFO in plaintext, then the handshake, unless the options say otherwise.</summary>
     public static void UseTlsOfLeaves(this ListenOptions listener)
@@ -40,6 +47,10 @@ internal static class TlsListener
     /// <summary>TLS for the monitoring pages: the handshake comes first. As in nats-server, no client certificate is required.</summary>
     public static void UseTlsOfPages(this ListenOptions listener) =>
         listener.UseTls("monitoring ", static settings => settings.MonitoringTls, HttpProtocols.Http1);
+
+    /// <summary>TLS for the dashboard: the handshake comes first.</summary>
+    public static void UseTlsOfDashboard(this ListenOptions listener) =>
+        listener.UseTls("dashboard ", static settings => settings.DashboardTls, HttpProtocols.Http1);
 
     /// <param name="listener">The listener.</param>
     /// <param name="kind">The kind of connection; see <see cref="HandshakeWatch"/>.</param>

@@ -16,6 +16,7 @@ public sealed record GatewaySettings
         WebSocketTls = options.WebSocket.Tls is { } webSockets ? new TlsHandshake(webSockets, cluster: null, options.Ocsp) : null;
         MqttTls = options.Mqtt.Tls is { } mqtt ? new TlsHandshake(mqtt, cluster: null, options.Ocsp) : null;
         LeafTls = options.Leaves is { Port: not null, Tls: { } leaves } ? new TlsHandshake(leaves, cluster: null, options.Ocsp) : null;
+        DashboardTls = options.DashboardTls is { } dashboard ? new TlsHandshake(dashboard, cluster: null, options.Ocsp) : null;
         MonitoringTls = options.IsMonitoringEncrypted ? Tls?.ForAnybody() : null;
         RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
     }
@@ -44,11 +45,20 @@ public sealed record GatewaySettings
     /// <summary>TLS for the port of leaves; null for no encryption.</summary>
     internal TlsHandshake? LeafTls { get; }
 
+    /// <summary>TLS for the dashboard; null for no encryption.</summary>
+    internal TlsHandshake? DashboardTls { get; }
+
     /// <summary>TLS for the monitoring pages; null for no encryption.</summary>
     internal TlsHandshake? MonitoringTls { get; }
 
     /// <summary>TLS between the servers of the cluster; null for no encryption.</summary>
     public TlsHandshake? RouteTls { get; }
+
+    /// <inheritdoc cref="ClusterOptions.CallsWithTls"/>
+    public bool CallsWithTls => Options.Cluster is { CallsWithTls: true };
+
+    /// <inheritdoc cref="ClusterOptions.RequiresTls"/>
+    public bool RequiresRouteTls => Options.Cluster is { RequiresTls: true };
 
     /// <summary>When these settings were reloaded; null for the settings from startup.</summary>
     internal DateTimeOffset? LoadTime { get; init; }

@@ -32,10 +32,22 @@ public sealed record ClusterOptions
     public string? Password { get; init; }
 
     /// <summary>
+    /// A second password that other servers may send while the password changes (<c>other_password</c>). Empty admits servers without a login; null, the
+    /// default, nothing more.
+    /// </summary>
+    public string? OtherPassword { get; init; }
+
+    /// <summary>
     /// TLS for routes (<c>tls</c>), replica links and Orleans connections; null for no encryption. The handshake comes first, each side needs a
     /// certificate issued by <see cref="TlsOptions.CaFile"/>, and the dialed server's certificate must match the host of its URL.
     /// </summary>
     public TlsOptions? Tls { get; init; }
+
+    /// <summary>Whether this server's calls to others begin with a TLS handshake.</summary>
+    internal bool CallsWithTls => Tls is { Mode: not ClusterTlsMode.Accept };
+
+    /// <summary>Whether calls of other servers must begin with one.</summary>
+    internal bool RequiresTls => Tls is { Mode: ClusterTlsMode.Require };
 
     /// <summary>
     /// Subjects allowed on routes (<c>permissions</c>): the publish rules limit messages from other servers (<c>import</c>), the subscribe rules

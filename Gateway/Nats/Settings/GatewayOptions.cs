@@ -56,6 +56,12 @@ public sealed record GatewayOptions
     /// </summary>
     public IPEndPoint? Dashboard { get; init; }
 
+    /// <summary>TLS for the dashboard (<c>bayou { dashboard_tls }</c>); null for no encryption, the default.</summary>
+    public TlsOptions? DashboardTls { get; init; }
+
+    /// <summary>The login that may look at the dashboard and change nothing (<c>bayou { dashboard_viewer }</c>); null for none, the default.</summary>
+    public DashboardViewer? DashboardViewer { get; init; }
+
     /// <summary>Longest control line after the verb, in bytes. Default 4096.</summary>
     public int MaxControlLineBytes { get; init; } = 4096;
 

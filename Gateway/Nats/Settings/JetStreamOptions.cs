@@ -33,6 +33,9 @@ public sealed record JetStreamOptions
     /// <summary>Cipher for payload encryption (<c>cipher</c>); null for the default.</summary>
     public CipherKind? EncryptionCipher { get; init; }
 
+    /// <summary>How the tags begin that name the zones of servers, in lower case (<c>unique_tag</c>). Default empty: there are no zones.</summary>
+    public string UniqueTag { get; init; } = "";
+
     /// <summary>Whether even streams that ask for speed are synced before they acknowledge (<c>sync_interval: always</c>). Default false.</summary>
     public bool SyncsAlways { get; init; }
 

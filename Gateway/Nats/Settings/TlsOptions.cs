@@ -63,6 +63,9 @@ public sealed record TlsOptions
     /// </summary>
     public bool ChecksKnownUrls { get; init; }
 
+    /// <summary>How far TLS between servers is switched on (<c>mode</c>). Default: required.</summary>
+    public ClusterTlsMode Mode { get; init; }
+
     /// <summary>Whether any certificate of the remote server is accepted (<c>insecure</c>). Only for the HTTP account server. Default false.</summary>
     public bool SkipVerify { get; init; }
 
@@ -170,4 +173,17 @@ public enum TlsCurve
 
     /// <summary>NIST P-384 together with ML-KEM-1024.</summary>
     SecP384r1MLKEM1024 = 4589,
+}
+
+/// <summary>The steps by which a running cluster gets TLS between its servers. A server works with those that are one step before or behind it.</summary>
+public enum ClusterTlsMode
+{
+    /// <summary>Calls with TLS, and takes no other calls.</summary>
+    Require,
+
+    /// <summary>Calls with TLS, and takes calls of both kinds.</summary>
+    Prefer,
+
+    /// <summary>Calls in plain, and takes calls of both kinds.</summary>
+    Accept,
 }

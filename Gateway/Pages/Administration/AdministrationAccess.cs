@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
@@ -15,11 +17,20 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
     /// <param name="origin">The <c>Origin</c> header; null or empty if the request is not from a browser.</param>
     /// <param name="authorization">The <c>Authorization</c> header; null or empty if there is none.</param>
     /// <param name="dashboard">The dashboard's own origin if the request came to the dashboard's port; null on any other port.</param>
-    public AdministrationRefusal? Refuse(IPAddress? remote, string? origin, string? authorization, string? dashboard = null)
+    /// <param name="isReading">Whether the request only reads stored contents, which the dashboard's viewer may do too.</param>
+    public AdministrationRefusal? Refuse(IPAddress? remote, string? origin, string? authorization, string? dashboard = null, bool isReading = false)
     {
         if (!string.IsNullOrEmpty(origin) && origin != dashboard)
         {
             return new(StatusCodes.Status403Forbidden, "Web pages may look at the cluster, and not change it.");
+        }
+
+        var options = settings.Options;
+        var credentials = new AdministratorCredentials(options);
+        var isViewer = dashboard is not null && credentials.IsViewerIn(authorization);
+        if (isViewer && !isReading)
+        {
+            return new(StatusCodes.Status403Forbidden, "This login may look at the cluster, and not change it.");
         }
 
         if (IsThisMachine(remote))
@@ -27,16 +38,25 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
             return null;
         }
 
-        var options = settings.Options;
         if (!options.AllowRemoteAdministration)
         {
             return new(StatusCodes.Status403Forbidden,
                 "The cluster can be changed from the machine of one of its servers only, unless bayou { remote_admin: true } is set.");
         }
 
-        return new AdministratorCredentials(options).AreIn(authorization)
+        return isViewer || credentials.AreIn(authorization)
             ? null
             : new(StatusCodes.Status401Unauthorized, "The user and password, or the token, of the authorization block are missing or wrong.");
+    }
+
+    /// <summary>Names an admitted caller for the log.</summary>
+    public string Name(IPAddress? remote, string? authorization)
+    {
+        var credentials = new AdministratorCredentials(settings.Options);
+        var name = !credentials.AreIn(authorization) ? "A caller without a login"
+            : credentials.NameIn(authorization) is { } user ? $"User {GoQuote.Quote(Encoding.UTF8.GetBytes(user))}"
+            : "A caller with the token";
+        return $"{name} at {(remote is { IsIPv4MappedToIPv6: true } ? remote.MapToIPv4() : remote)}";
     }
 
     /// <summary>Why a caller that <see cref="Refuse"/> admits may still not read message contents; null if it may.</summary>

@@ -18,7 +18,8 @@ public static class AdministrationEndpoints
     /// </summary>
     public static IEndpointRouteBuilder MapAdministration(this IEndpointRouteBuilder endpoints)
     {
-        var responder = new AdministrationResponder(new AdministrationAccess(endpoints.ServiceProvider.GetRequiredService<CurrentSettings>()));
+        var responder = ActivatorUtilities.CreateInstance<AdministrationResponder>(
+            endpoints.ServiceProvider, new AdministrationAccess(endpoints.ServiceProvider.GetRequiredService<CurrentSettings>()));
         var jetStream = new JetStreamCalls(endpoints.ServiceProvider.GetService<IStreamAdministration>());
         ActivatorUtilities.CreateInstance<ClusterEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ChannelEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
@@ -31,9 +32,7 @@ public static class AdministrationEndpoints
         ActivatorUtilities.CreateInstance<StreamEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ConsumerEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<DeadLetterEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
-        var backups = endpoints.ServiceProvider.GetRequiredService<IBackupAdministration>();
-        responder.MapFile(endpoints, "/bayou/backup", (query, file, cancellation) =>
-            backups.WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));
+        new BackupEndpoints(endpoints.ServiceProvider).Map(endpoints, responder);
         endpoints.MapMethods("/bayou/openapi.json", AdministrationResponder.Reading, static context =>
             Results.Stream(OpenApi(), "application/json").ExecuteAsync(context));
         return endpoints;

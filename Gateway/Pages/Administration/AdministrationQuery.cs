@@ -23,6 +23,9 @@ internal static class AdministrationQuery
         ? limit
         : throw new MonitoringQueryException($"The limit is between 1 and {MaxContentsLimit}");
 
+    /// <summary>Whether a list shows what belongs to an account: always, unless the parameter <c>account</c> names another.</summary>
+    public static bool Shows(this IQueryCollection query, string? account) => query["account"] is not [{ Length: > 0 } wanted] || wanted == account;
+
     /// <exception cref="MonitoringQueryException">The parameter is missing.</exception>
     public static string Require(this IQueryCollection query, string name) =>
         query[name] is [{ Length: > 0 } value] ? value : throw new MonitoringQueryException($"The request lacks {name}");

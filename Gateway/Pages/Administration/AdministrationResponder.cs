@@ -11,12 +11,15 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Common part of all pages and actions under <c>/bayou</c>: access checks, request parsing and the response format.</summary>
-internal sealed class AdministrationResponder(AdministrationAccess access)
+internal sealed partial class AdministrationResponder(AdministrationAccess access, ILogger<AdministrationResponder> logger)
 {
+    public const int MaxRequestBytes = 64 * 1024;
+
     /// <summary>HTTP methods of pages. Health probes use HEAD.</summary>
     public static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
 
@@ -28,8 +31,6 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
     };
-
-    private const int MaxRequestBytes = 64 * 1024;
 
     /// <summary>The JSON names of the properties that a request may have.</summary>
     public static IReadOnlyList<string> PropertiesOf(Type request) =>
@@ -98,6 +99,14 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
 
             var result = await TryAsync(act, request);
             result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
+            var client = context.Features.Get<ClientRequest>();
+            if (!request.DryRun && result.Outcome is AdminOutcome.Done or AdminOutcome.Unavailable)
+            {
+                Record(context, path, result.Message);
+            }
+
+            // Names that are similar to a missing one may be those of other accounts.
+            result = client is { IsAdministrator: false } && result.Outcome == AdminOutcome.NotFound ? result with { Allowed = [] } : result;
             await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
         }).WithMetadata(new EndpointContent(EndpointKind.Action, typeof(TRequest)));
 
@@ -132,8 +141,9 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             }
         }).WithMetadata(new EndpointContent(EndpointKind.File, typeof(Stream)));
 
-    public static IResult Answer<T>(int statusCode, T content) =>
-        Results.Text(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(content, Json) + "\n"), "application/json", statusCode);
+    public static IResult Answer<T>(int statusCode, T content) => Results.Text(Serialize(content), "application/json", statusCode);
+
+    public static byte[] Serialize<T>(T content) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(content, Json) + "\n");
 
     public static IResult NotFound(string reason) => Answer(StatusCodes.Status404NotFound, ActionReport.Failed(reason, []));
 
@@ -186,11 +196,27 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     private static string WithCause(IEndpointRouteBuilder endpoints, string message) =>
         (endpoints.ServiceProvider.GetService<IClusterAdministration>()?.Absent is { } absent ? $"{absent}. " : "") + message.Split('\r', '\n')[0];
 
+    /// <summary>Logs a change, or an attempt whose result is unknown, with the name of the caller.</summary>
+    private void Record(HttpContext context, string path, string result)
+    {
+        var caller = context.Features.Get<ClientRequest>()?.Caller ?? access.Name(context.Connection.RemoteIpAddress, context.Request.Headers.Authorization);
+        var (action, line) = (path["/bayou/".Length..], string.Concat(result.Select(static letter => char.IsControl(letter) ? ' ' : letter)));
+        LogChange(caller, action, line);
+    }
+
+    [LoggerMessage(3502, LogLevel.Information, "{Caller} ran {Action}: {Result}")]
+    private partial void LogChange(string caller, string action, string result);
+
     private async Task<bool> IsRefusedAsync(HttpContext context, bool isReading = false)
     {
+        if (context.Features.Get<ClientRequest>() is not null)
+        {
+            return false;
+        }
+
         var headers = context.Request.Headers;
         var dashboard = context.Features.Get<DashboardConnection>() is null ? null : $"{context.Request.Scheme}://{context.Request.Host}";
-        var refusal = access.Refuse(context.Connection.RemoteIpAddress, headers.Origin, headers.Authorization, dashboard)
+        var refusal = access.Refuse(context.Connection.RemoteIpAddress, headers.Origin, headers.Authorization, dashboard, isReading)
             ?? (isReading && dashboard is null ? AdministrationAccess.RefuseReading(context.Connection.RemoteIpAddress, context.Request.Host.Host) : null);
         if (refusal is null)
         {

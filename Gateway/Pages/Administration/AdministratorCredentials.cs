@@ -39,6 +39,23 @@ public sealed class AdministratorCredentials(GatewayOptions options)
             && Secret.IsSame(token, parameter);
     }
 
+    /// <summary>Whether an <c>Authorization</c> header holds the login that may only look at the dashboard.</summary>
+    public bool IsViewerIn(string? authorization) => options.DashboardViewer is { } viewer && TryReadLogin(authorization, out var name, out var password)
+        && name == viewer.User && Secret.IsSame(viewer.Password, password);
+
+    /// <summary>Whether a user of this name is an administrator.</summary>
+    internal bool Has(string? name) => name is not null && SecretsOf(name).Any();
+
+    /// <summary>The user that a header names; null for a token, which goes with any name.</summary>
+    internal string? NameIn(string? authorization) => options.AuthToken is null && TryReadLogin(authorization, out var name, out _) ? name : null;
+
+    private static bool TryReadLogin(string? authorization, out string name, out string password)
+    {
+        (name, password) = ("", "");
+        return AuthenticationHeaderValue.TryParse(authorization, out var header) && header.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)
+            && header.Parameter is { } parameter && TryReadBasic(parameter, out name, out password);
+    }
+
     /// <summary>Secrets that an administrator of this name may give.</summary>
     private IEnumerable<string> SecretsOf(string name)
     {

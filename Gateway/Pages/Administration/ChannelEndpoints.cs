@@ -75,13 +75,15 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
             "subscribed" => static channel => channel.Subscriptions.Count > 0,
             var other => throw new MonitoringQueryException($"There are no channels \"{other}\". Allowed are: stan, subscribed"),
         };
-        if (isWanted is null)
+        var account = query["account"].ToString();
+        if (isWanted is null && account.Length == 0)
         {
             return await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
         }
 
-        var all = await administration.ListAsync(filter.Pattern, 0, int.MaxValue);
-        var found = all.Items.Where(isWanted).ToList();
+        var all = await administration.ListAsync(account.Length == 0 ? filter.Pattern : ChannelPattern.All, 0, int.MaxValue);
+        var found = all.Items.Where(channel => isWanted?.Invoke(channel) != false
+            && (account.Length == 0 || ChannelKey.Matches($"{account}/{filter.Pattern}", channel.Name))).ToList();
         return new StatsPage<ChannelStats>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
     }
 

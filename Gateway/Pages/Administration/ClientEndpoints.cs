@@ -42,7 +42,7 @@ internal sealed class ClientEndpoints(IClientAdministration clients)
         var census = await clients.ListAsync();
         var unconnected = census.Unconnected.Select(static session =>
             new ConnectedClient { ServerId = "", Server = "", Cid = 0, Account = ChannelKey.Parse(session).Account, Sessions = [session] });
-        var page = Order.Select(census.Connections.Concat(unconnected), query);
+        var page = Order.Select(census.Connections.Concat(unconnected).Where(client => query.Shows(client.Account)), query);
         return new ConnectionsReport
         {
             Offset = page.Offset,

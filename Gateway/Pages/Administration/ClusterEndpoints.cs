@@ -9,8 +9,8 @@ namespace Bayou.Gateway.Pages.Administration;
 internal sealed class ClusterEndpoints(IClusterAdministration administration)
 {
     /// <summary>
-    /// Maps <c>GET /bayou/cluster</c> and <c>GET /bayou/groups</c>, and <c>POST /bayou/cluster/transfer</c>, <c>drain</c>, <c>add</c> and
-    /// <c>remove</c>.
+    /// Maps <c>GET /bayou/cluster</c> and <c>GET /bayou/groups</c>, and <c>POST /bayou/cluster/transfer</c>, <c>drain</c>, <c>add</c>,
+    /// <c>remove</c> and <c>balance</c>.
     /// </summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
@@ -22,6 +22,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
         MapNodeAction("drain", administration.DrainAsync);
         MapNodeAction("add", administration.AddAsync);
         MapNodeAction("remove", administration.RemoveAsync);
+        responder.MapAction<ActionRequest>(endpoints, "/bayou/cluster/balance", request => administration.BalanceAsync(request.DryRun));
 
         void MapNodeAction(string name, Func<string, bool, Task<AdminResult>> act) =>
             responder.MapAction<ActionRequest>(endpoints, $"/bayou/cluster/{name}", request =>
@@ -38,6 +39,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
             Level = cluster.Level,
             Silos = cluster.Silos,
             Groups = GroupCounts.Of(cluster.Groups),
+            ZoneRisks = ZoneRisk.Of(cluster.Groups),
             Unanswered = cluster.Unanswered,
         };
     }

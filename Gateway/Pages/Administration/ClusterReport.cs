@@ -18,8 +18,31 @@ internal sealed record ClusterReport : Report
 
     public required GroupCounts Groups { get; init; }
 
+    /// <summary>The zones whose loss would stop something.</summary>
+    public required IReadOnlyList<ZoneRisk> ZoneRisks { get; init; }
+
     /// <summary>Nodes that did not answer in time; data that only they have is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
+}
+
+/// <summary>The streams and channels that would stop with a zone.</summary>
+/// <param name="Zone">The tag of the zone.</param>
+/// <param name="HasMetadata">Whether the whole cluster would lose its majority.</param>
+/// <param name="Count">How many streams and channels would lose theirs.</param>
+/// <param name="Names">The first twenty of them, those with several replicas first.</param>
+internal sealed record ZoneRisk(string Zone, bool HasMetadata, int Count, IReadOnlyList<string> Names)
+{
+    private const int MaxNames = 20;
+
+    public static IReadOnlyList<ZoneRisk> Of(IEnumerable<GroupSummary> groups) =>
+    [
+        .. from one in groups
+           from zone in one.FatalZones ?? []
+           group one by zone into stopped
+           orderby stopped.Key
+           let names = stopped.OrderBy(static one => one.Wanted == 1).Select(static one => one.Stream ?? one.Channel).OfType<string>().ToList()
+           select new ZoneRisk(stopped.Key, names.Count < stopped.Count(), names.Count, [.. names.Take(MaxNames)]),
+    ];
 }
 
 /// <summary>How many groups there are, and how many of them need attention.</summary>

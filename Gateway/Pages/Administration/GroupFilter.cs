@@ -10,6 +10,7 @@ internal sealed record GroupFilter(int Offset, int Limit, Func<GroupSummary, boo
     private static readonly SortedDictionary<string, Func<GroupSummary, bool>> States = new(StringComparer.Ordinal)
     {
         ["damaged"] = group => group.Damaged,
+        ["in_one_zone"] = group => group.FatalZones is not null,
         ["moving"] = group => group.Moving,
         ["no_leader"] = group => group.Leader is null,
         ["no_quorum"] = group => !group.Quorum,

@@ -13,6 +13,9 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
     /// <summary>JetStream's code for an account without it. Its status is that of a server that cannot answer now.</summary>
     private const int NotEnabledForAccount = 10039;
 
+    /// <summary>A name becomes a token of a subject, so one with a dot would make another request of it.</summary>
+    public static bool IsName(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter));
+
     /// <summary>Sends a request about a stream, which has its account before it, or about one of its consumers.</summary>
     /// <exception cref="AdminRefusedException">JetStream is off, or answers with an error.</exception>
     public Task<JsonObject> RequestAsync(string operation, string stream, string? consumer = null, JsonObject? body = null)
@@ -51,8 +54,7 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
     private IStreamAdministration Require() => jetStream ?? throw new AdminRefusedException(
         AdminOutcome.Refused, "JetStream is not enabled on this server: start it with -js, or with \"jetstream: enabled\" in its configuration.");
 
-    /// <summary>A name becomes a token of a subject, so one with a dot would make another request of it.</summary>
-    private static string Check(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter))
+    private static string Check(string name) => IsName(name)
         ? name
         : throw new AdminRefusedException(AdminOutcome.Incomplete, $"\"{name}\" is no name for a stream or consumer: it has no spaces, and none of . * > / \\");
 }

@@ -1,5 +1,6 @@
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -13,7 +14,7 @@ internal sealed class ListEndpoints(
     /// <summary>Maps <c>GET /bayou/summary</c>, <c>GET /bayou/streams</c> and <c>GET /bayou/consumers</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints)
     {
-        AdministrationResponder.MapPage(endpoints, "/bayou/summary", _ => SummarizeAsync());
+        AdministrationResponder.MapPage(endpoints, "/bayou/summary", SummarizeAsync);
         AdministrationResponder.MapPage(endpoints, "/bayou/streams", ListStreamsAsync);
         AdministrationResponder.MapPage(endpoints, "/bayou/consumers", ListConsumersAsync);
     }
@@ -26,9 +27,9 @@ internal sealed class ListEndpoints(
         var other => throw new MonitoringQueryException($"There is no protocol \"{other}\". Allowed are: jetstream, stan"),
     };
 
-    private async Task<SummaryReport> SummarizeAsync()
+    private async Task<SummaryReport> SummarizeAsync(IQueryCollection query)
     {
-        var all = (await channels.CountAsync()).Channels;
+        var all = (await channels.CountAsync()).Channels.Where(channel => query.Shows(ChannelKey.Parse(channel.Channel).Account)).ToList();
         var readers = all.SelectMany(static channel => channel.Readers).ToList();
         return new SummaryReport
         {
@@ -51,7 +52,10 @@ internal sealed class ListEndpoints(
     {
         var (isStream, census) = (IsForJetStream(query), await channels.CountAsync());
         var page = StreamOverview.Order.Select(
-            census.Channels.Where(channel => channel.IsStream == isStream).Select(channel => StreamOverview.Of(channel, history)), query);
+            from channel in census.Channels
+            where channel.IsStream == isStream && query.Shows(ChannelKey.Parse(channel.Channel).Account)
+            select StreamOverview.Of(channel, history),
+            query);
         return new StreamsReport
         {
             Offset = page.Offset,
@@ -69,6 +73,7 @@ internal sealed class ListEndpoints(
         var page = ConsumerOverview.Order.Select(
             from channel in census.Channels
             where stream.Length == 0 || stream == channel.Stream || stream == channel.Channel
+            where query.Shows(ChannelKey.Parse(channel.Channel).Account)
             from reader in channel.Readers
             where reader.IsConsumer == isConsumer
             select ConsumerOverview.Of(channel, reader),

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.Links;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
@@ -18,25 +19,46 @@ internal static class ClusterTls
 {
     /// <summary>TLS for the links between the replicas.</summary>
     public static LinkEncryption ForLinks(ReloadableSettings settings) =>
-        new(() => settings.Now.RouteTls!.Accept(), () => settings.Now.RouteTls!.Call(host: null));
+        new(() => settings.Now.RouteTls!.Accept(), () => settings.Now.RouteTls!.Call(host: null))
+        {
+            AcceptsPlain = () => !settings.Now.RequiresRouteTls,
+            CallsPlain = () => !settings.Now.CallsWithTls,
+        };
 
     /// <summary>Turns on TLS for connections between silos.</summary>
     public static void UseRouteTls(this ISiloBuilder silo, ReloadableSettings settings) =>
         silo.Configure<SiloConnectionOptions>(connections =>
         {
-            var tls = ForOrleans(() => settings.Now.RouteTls!);
-            connections.ConfigureSiloInboundConnection(connection => connection.UseServerTls(tls));
-            connections.ConfigureSiloOutboundConnection(connection => connection.UseClientTls(tls));
-            connections.ConfigureGatewayInboundConnection(connection => connection.UseServerTls(tls));
+            connections.ConfigureSiloInboundConnection(connection => Accept(connection, settings));
+            connections.ConfigureSiloOutboundConnection(connection => Call(connection, settings));
+            connections.ConfigureGatewayInboundConnection(connection => Accept(connection, settings));
         });
 
     /// <summary>Turns on TLS for connections from a gateway to silos.</summary>
     public static void UseRouteTls(this IClientBuilder client) =>
         client.Services.AddOptions<ClientConnectionOptions>().Configure<ReloadableSettings>(static (connections, settings) =>
-        {
-            var tls = ForOrleans(() => settings.Now.RouteTls!);
-            connections.ConfigureConnection(connection => connection.UseClientTls(tls));
-        });
+            connections.ConfigureConnection(connection => Call(connection, settings)));
+
+    private static void Accept(IConnectionBuilder connections, ReloadableSettings settings) => connections.Use(plain =>
+    {
+        var secure = Secure(connections, plain, builder => builder.UseServerTls(ForOrleans(() => settings.Now.RouteTls!)));
+        var time = connections.ApplicationServices.GetRequiredService<TimeProvider>();
+        return connection => settings.Now.RequiresRouteTls ? secure(connection) : OptionalTls.SortAsync(connection, secure, plain, time);
+    });
+
+    private static void Call(IConnectionBuilder connections, ReloadableSettings settings) => connections.Use(plain =>
+    {
+        var secure = Secure(connections, plain, builder => builder.UseClientTls(ForOrleans(() => settings.Now.RouteTls!)));
+        return connection => (settings.Now.CallsWithTls ? secure : plain)(connection);
+    });
+
+    /// <summary>The way to <paramref name="next"/> through a handshake.</summary>
+    private static ConnectionDelegate Secure(IConnectionBuilder connections, ConnectionDelegate next, Action<IConnectionBuilder> addTls)
+    {
+        var builder = new ConnectionBuilder(connections.ApplicationServices);
+        addTls(builder);
+        return builder.Use(_ => next).Build();
+    }
 
     /// <summary>Copies our handshake options over those that Orleans builds. Orleans insists on a certificate selector all the same.</summary>
     private static OrleansTls ForOrleans(Func<TlsHandshake> handshake) => new()

@@ -18,16 +18,18 @@ namespace Bayou.Hosting.Clustering;
 /// </summary>
 internal sealed partial class PeerAnnouncer(
     ServerOptions options, PeerLinks links, SiloPorts ports, PortAuthenticator authenticator, SiloAddresses silos, ReplicaHost replicas,
-    ServerIdentity identity,
+    ServerIdentity identity, PeerKeys keys,
     Action<string> refuseToRun, ILogger<PeerAnnouncer> logger, PayloadCipher? cipher = null, RouteCensus? census = null, StoreOrder? order = null)
     : IRouteInfoExtension
 {
     private const string StartedKey = "started";
     private const string EncryptionKey = "encryption";
+    private const string PreviousKey = "previous_encryption";
     private const int AllUses = (1 << (int)PortUse.Link) | (1 << (int)PortUse.Silo) | (1 << (int)PortUse.Gateway);
 
     private readonly long _started = identity.Start.Utc.ToUnixTimeMilliseconds();
     private readonly string _fingerprint = cipher is null ? "" : Convert.ToHexStringLower(cipher.Fingerprint.Span);
+    private readonly string _previous = cipher is null ? "" : Convert.ToHexStringLower(cipher.PreviousFingerprint.Span);
 
     public string? Ticket => authenticator.Ticket.ToString("N");
 
@@ -61,6 +63,7 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.FormedKey] = replicas.Cluster.ToString("N");
         description[PeerDescription.EmptyKey] = replicas.IsEmpty ? 1 : 0;
         description[EncryptionKey] = _fingerprint;
+        description[PreviousKey] = _previous;
         if (options.Takeover.IsDone)
         {
             description[PeerDescription.TakenOverKey] = 1;
@@ -115,12 +118,13 @@ internal sealed partial class PeerAnnouncer(
         {
             OnDouble(peer, announced);
         }
-        else if (announced.Encryption != _fingerprint)
+        else if (announced.Encryption != _fingerprint && !IsChanging(announced, PeerDescription.TextOf(description, PreviousKey)))
         {
             OnOtherKey(peer, announced);
         }
         else
         {
+            keys.Set(peer.ServerId, announced.Node, hasKey: announced.Encryption == _fingerprint);
             census?.Add(peer.ServerId, announced.Node);
             Connect(announced.Node, peer, description);
         }
@@ -130,6 +134,7 @@ internal sealed partial class PeerAnnouncer(
     public void OnPeerLost(RoutePeer peer)
     {
         authenticator.Forget(peer.ServerId);
+        keys.Remove(peer.ServerId);
         census?.Remove(peer.ServerId);
         order?.OnPeerLost(peer);
     }
@@ -180,6 +185,15 @@ internal sealed partial class PeerAnnouncer(
             LogDouble(peer.ServerName, announced.Node, ClusterId);
         }
     }
+
+    /// <summary>
+    /// Whether one of two servers has the key that replaces the other's, or the first key of a cluster that has run without. Released servers announce no
+    /// previous key, and take no part in a change.
+    /// </summary>
+    private bool IsChanging(Announcement announced, string? previous) => previous is not null && (
+        announced.Encryption.Length == 0 ? announced.Formed != Guid.Empty
+        : _fingerprint.Length == 0 ? replicas.Cluster != Guid.Empty
+        : previous == _fingerprint || _previous == announced.Encryption);
 
     /// <summary>Reports another encryption key, since clients of one server could not read what those of the other publish.</summary>
     private void OnOtherKey(RoutePeer peer, Announcement announced)

@@ -49,7 +49,7 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     {
         ServerLog.JoinsOtherCluster(_logger, peer);
         services.FlushLogs();
-        Console.Error.WriteLine($"[{Environment.ProcessId}] [FTL] Restart failed: {ProcessImage.StartAnew()}");
+        FatalLine.Write($"Restart failed: {ProcessImage.StartAnew()}");
         Environment.Exit(1);
     }
 

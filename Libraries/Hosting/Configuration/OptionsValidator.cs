@@ -75,11 +75,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             RequireAdministrator("bayou.remote_admin", "remote_admin", gateway);
         }
 
-        if (gateway.Dashboard is { } dashboard && !IPAddress.IsLoopback(dashboard.Address))
-        {
-            RequireAdministrator("bayou.dashboard", $"a dashboard on {dashboard.Address}", gateway);
-        }
-
+        ValidateDashboard(gateway);
         if (gateway.Tls is { } tls)
         {
             ValidateTls("tls", tls, gateway.Ocsp);
@@ -409,6 +405,24 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             : $"{what} needs an authorization block: administrators log in with its user or token");
     }
 
+    private void ValidateDashboard(GatewayOptions gateway)
+    {
+        if (gateway is { Dashboard: { } dashboard, DashboardViewer: null } && !IPAddress.IsLoopback(dashboard.Address))
+        {
+            RequireAdministrator("bayou.dashboard", $"a dashboard on {dashboard.Address}", gateway);
+        }
+
+        if (gateway.DashboardViewer is { User: "" } or { Password: "" })
+        {
+            Add("bayou.dashboard_viewer", "dashboard_viewer needs a user and a password");
+        }
+
+        if (gateway.DashboardTls is { } tls)
+        {
+            ValidateTls("bayou.dashboard_tls", tls, gateway.Ocsp);
+        }
+    }
+
     private void ValidateCluster(ServerOptions options)
     {
         if (options.Cluster.Routes.Count > 0 && options is { ClusterPort: null, Gateway.Cluster: null })
@@ -432,6 +446,11 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         if (options.Cluster.Password is "")
         {
             Add("cluster.authorization.password", "cluster.authorization.password is empty");
+        }
+
+        if (options.Cluster.Tls is { Mode: not ClusterTlsMode.Require } and ({ MapUsers: true } or { ChecksKnownUrls: true }))
+        {
+            Add("cluster.tls.mode", "certificates can be the login of servers only with cluster.tls.mode require: a call in plain has none");
         }
 
         RequirePositive("cluster.authorization.timeout", options.Cluster.AuthTimeout);

@@ -258,7 +258,8 @@ internal static class ServerConfiguration
             streaming = streaming with { EncryptionKey = key };
         }
 
-        return options with { Streaming = streaming };
+        var previous = streaming.PreviousKey.Length > 0 ? streaming.PreviousKey : options.Gateway.JetStream.PreviousKey;
+        return options with { Streaming = streaming with { PreviousKey = previous } };
     }
 
     /// <summary>

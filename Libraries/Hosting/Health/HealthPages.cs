@@ -58,5 +58,5 @@ internal sealed class ReadinessCheck(StanGateway gateway, LameDuck lameDuck, IHo
 internal sealed class StartupCheck(StanGateway gateway) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        Task.FromResult(gateway.HasServed ? HealthCheckResult.Healthy() : HealthCheckResult.Unhealthy("The channels are not there yet."));
+        Task.FromResult(gateway.HasServed ? HealthCheckResult.Healthy() : HealthCheckResult.Unhealthy("The stored data is not served yet."));
 }

@@ -46,7 +46,8 @@ internal sealed class LogWriter : IAsyncDisposable
     /// <summary>Current options.</summary>
     public LoggingOptions Options => Volatile.Read(ref _options);
 
-    public void Write(LogLevel level, string text) => _queue.Writer.TryWrite(new LogLine(Now(), level, text));
+    public void Write(LogLevel level, string text, IReadOnlyList<KeyValuePair<string, object?>>? fields = null) =>
+        _queue.Writer.TryWrite(new LogLine(Now(), level, text) { Fields = Options.IsJson ? fields ?? [] : null });
 
     /// <summary>Closes the log and opens it again before the next line, so that a log file can be moved away.</summary>
     public void Reopen()
@@ -132,6 +133,6 @@ internal sealed class LogWriter : IAsyncDisposable
         }
 
         var line = new LogLine(Now(), LogLevel.Warning, $"{dropped} log lines were dropped because the log could not keep up");
-        await output.WriteAsync(line, Options.LogTime).ConfigureAwait(false);
+        await output.WriteAsync(line with { Fields = Options.IsJson ? [] : null }, Options.LogTime).ConfigureAwait(false);
     }
 }

@@ -21,6 +21,9 @@ internal sealed record LoggingOptions
     /// <summary>Whether the time is UTC rather than local (<c>logtime_utc</c>). Default false.</summary>
     public bool LogTimeUtc { get; init; }
 
+    /// <summary>Whether each line is a JSON object (<c>log_format: json</c>). Default false.</summary>
+    public bool IsJson { get; init; }
+
     /// <summary>File that receives the log instead of standard error (<c>logfile</c>, <c>-l</c>); appended to.</summary>
     public string? LogFile { get; init; }
 

@@ -15,10 +15,11 @@ internal sealed class RotatedLog(LoggingOptions options, Func<LoggingOptions, St
     private StreamWriter _output = open(options);
     private long _limit = options.LogFileSizeLimit;
     private DateTimeOffset _lastTime;
+    private bool _isJson;
 
     public Task WriteAsync(LogLine line, bool withTime)
     {
-        _lastTime = line.Time;
+        (_lastTime, _isJson) = (line.Time, line.Fields is not null);
         return _output.WriteLineAsync(line.Format(processId, withTime));
     }
 
@@ -39,7 +40,7 @@ internal sealed class RotatedLog(LoggingOptions options, Func<LoggingOptions, St
         LogLine line = failure is null
             ? new(_lastTime, LogLevel.Information, $"Rotated log, backup saved as \"{old}\"")
             : new(_lastTime, LogLevel.Error, $"The log cannot be rotated, and goes on as it is: {failure}");
-        await _output.WriteLineAsync(line.Format(processId, options.LogTime));
+        await _output.WriteLineAsync((line with { Fields = _isJson ? [] : null }).Format(processId, options.LogTime));
         await _output.FlushAsync();
     }
 

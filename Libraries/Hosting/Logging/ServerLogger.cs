@@ -25,9 +25,10 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
 
         // A stack trace helps with a fault of the program. Otherwise it only buries the line, so it is shown only with debug logging.
         // Libraries and other servers quote URLs as they were given.
-        writer.Write(level, LoggedText.WithoutLogins(exception is null ? text
+        text = LoggedText.WithoutLogins(exception is null ? text
             : (logLevel >= LogLevel.Error && !IsOutage(exception)) || writer.Options.Debug ? text + Environment.NewLine + exception
-            : $"{text}: {ReasonOf(exception)}"));
+            : $"{text}: {ReasonOf(exception)}");
+        writer.Write(level, text, writer.Options.IsJson ? JsonLine.FieldsOf(state) : null);
     }
 
     /// <summary>Whether a call has failed because another server is late, stopping or gone.</summary>

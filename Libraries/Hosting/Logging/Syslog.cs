@@ -71,6 +71,7 @@ internal sealed class Syslog(SyslogAddress address, string name, int processId, 
             ? $"{line.Time.ToString("yyyy-MM-ddTHH:mm:ssK", CultureInfo.InvariantCulture)} {_host}"
             : $"{line.Time.ToString("MMM", CultureInfo.InvariantCulture)} {line.Time.Day,2} {line.Time.ToString("HH:mm:ss", CultureInfo.InvariantCulture)}";
         var text = line.Text.Length > MaxLength ? line.Text[..MaxLength] : line.Text;
+        text = line.Fields is null ? text : JsonLine.Format(line with { Text = text, Fields = text == line.Text ? line.Fields : [] }, processId);
         return string.Create(CultureInfo.InvariantCulture, $"<{Facility | Severity(line.Level)}>{origin} {name}[{processId}]: {text}\n");
     }
 

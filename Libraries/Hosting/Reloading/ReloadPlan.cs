@@ -21,7 +21,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 
     /// <summary>Property paths of the TLS blocks.</summary>
     private static readonly string[] TlsBlocks =
-        ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls.", "Gateway.Leaves.Tls."];
+        ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls.", "Gateway.Leaves.Tls.", "Gateway.DashboardTls."];
 
     /// <summary>Properties that can change while the server runs, with their names in the log. Everything else takes a restart.</summary>
     private static readonly Dictionary<string, string> Reloadable = Schema.SelectMany(static option => option.ReloadedProperties)

@@ -33,7 +33,7 @@ internal sealed partial class SiloHost(
 
     /// <summary>The container of the silo.</summary>
     /// <exception cref="SiloUnavailableException">There is no active silo now.</exception>
-    public IServiceProvider Services => _active?.Host.Services ?? throw new SiloUnavailableException("The silo of this server is not in its cluster now.");
+    public IServiceProvider Services => _active?.Host.Services ?? throw new SiloUnavailableException("This server is not in its cluster now.");
 
     /// <summary>Starts building the silo in the background, on a processor that is mostly idle while the pages are set up.</summary>
     public void Prepare() => _prepared ??= Task.Run(Build);
@@ -133,7 +133,7 @@ internal sealed partial class SiloHost(
         catch (Exception exception)
         {
             // Without a silo the server would look alive, and answer no request that needs a grain.
-            leave($"A new silo cannot be made: {exception.GetBaseException().Message}");
+            leave($"The server cannot join its cluster again: {exception.GetBaseException().Message}");
         }
     }
 

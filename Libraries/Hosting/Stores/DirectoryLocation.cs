@@ -18,6 +18,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         new StorageOptions
         {
             MaxOpenSegments = files.Segments,
+            LimitBytes = options.Gateway.JetStream.MaxFileBytes is > 0 and var limit ? limit : long.MaxValue,
             BurstBytes = options.WriteOnceBytes,
             ReportsDamageFrom = options.Peers is { ByRoutes: true } ? FormatLevels.Growth : 1,
         },

@@ -51,7 +51,7 @@ internal sealed partial class RouteConnector(ReloadableSettings settings, RouteC
             LogDialing(logger, url.Address, address);
             await WithinAsync(DialTimeout, token => socket.ConnectAsync(new IPEndPoint(address, url.Port), token).AsTask(), stopping);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            if (settings.Now.RouteTls is { } tls)
+            if (settings.Now is { CallsWithTls: true, RouteTls: { } tls })
             {
                 stream = await SecureAsync(stream, url.Host, tls.Timeout, stopping);
             }

@@ -277,7 +277,9 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         var json = invitation[HMACSHA256.HashSizeInBytes..];
-        if (CryptographicOperations.FixedTimeEquals(invitation[..HMACSHA256.HashSizeInBytes], Sign(json))
+        var signature = invitation[..HMACSHA256.HashSizeInBytes];
+        if ((CryptographicOperations.FixedTimeEquals(signature, Sign(json))
+                || (_options.OtherPassword is { } other && CryptographicOperations.FixedTimeEquals(signature, Sign(json, other))))
             && RouteInfo.TryRead(json, out var info) == ProtocolError.None)
         {
             OnHeardOf(info);
@@ -288,8 +290,8 @@ public sealed partial class RouteMesh : IClusterName
     /// Signs an invitation with the cluster's password. Applications can publish invitations too, and a dialed server is sent that password, so only servers
     /// that already know it may invite.
     /// </summary>
-    private byte[] Sign(ReadOnlySpan<byte> invitation) =>
-        HMACSHA256.HashData(Encoding.UTF8.GetBytes($"{_streamingId}\n{_options.Password}"), invitation);
+    private byte[] Sign(ReadOnlySpan<byte> invitation, string? password = null) =>
+        HMACSHA256.HashData(Encoding.UTF8.GetBytes($"{_streamingId}\n{password ?? _options.Password}"), invitation);
 
     /// <summary>First INFO of this server on a route.</summary>
     internal byte[] Greet(RouteConnection route)
@@ -637,8 +639,8 @@ public sealed partial class RouteMesh : IClusterName
         Port = _addresses.Cluster.Port,
         Headers = true,
         AuthRequired = IsAuthRequired,
-        TlsRequired = _options.Tls is not null,
-        TlsVerify = _options.Tls is not null,
+        TlsRequired = _options.RequiresTls,
+        TlsVerify = _options.RequiresTls,
         MaxPayloadBytes = _gateway.Options.MaxPayloadBytes,
         Ip = _addresses.ClusterAdvertise is { } advertised ? new RouteUrl(advertised.Host, advertised.Port).ToString() : null,
         Cluster = _table.ClusterName,
@@ -675,7 +677,7 @@ public sealed partial class RouteMesh : IClusterName
     {
         User = url.User,
         Password = url.Password,
-        TlsRequired = _options.Tls is not null,
+        TlsRequired = _options.CallsWithTls,
         Headers = true,
         Name = _identity.Id,
         TakesOrigins = true,

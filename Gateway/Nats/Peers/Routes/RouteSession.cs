@@ -126,7 +126,8 @@ internal sealed class RouteAuthenticator(CurrentSettings settings)
 
     /// <summary>Whether the login is valid. If certificates identify servers, the TLS handshake has already checked it.</summary>
     public static bool Accepts(ClusterOptions options, RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
-        || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""));
+        || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""))
+        || (options.OtherPassword is { } other && (other.Length == 0 || user == connect.User) && Secret.IsSame(other, connect.Password ?? ""));
 
     public bool Accepts(RouteConnect connect) => Accepts(Options, connect);
 }

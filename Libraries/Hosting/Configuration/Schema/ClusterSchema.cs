@@ -6,13 +6,16 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary><c>cluster { }</c>: how the server joins others. Only a port turns clustering on; the other keys alone do not.</summary>
 internal static class ClusterSchema
 {
-    private sealed record Credentials(string? User = null, string? Password = null, TimeSpan? Timeout = null);
+    private sealed record Credentials(string? User = null, string? Password = null, TimeSpan? Timeout = null, string? Other = null);
 
     private static readonly OptionSchema<Credentials> AuthorizationKeys = new(
         Option.String<Credentials>("user", (c, value) => c with { User = value }).Or("username")
             .Means("User name that other servers must send.").ReloadsRoutes("User", "authorization username"),
         Option.String<Credentials>("password", (c, value) => c with { Password = value }).Or("pass")
             .Means("Password of that user.").Secret("Gateway.Cluster.Password", "Cluster.Password").ReloadsRoutes("Password", "authorization password"),
+        Option.String<Credentials>("other_password", (c, value) => c with { Other = value })
+            .Means("A second password that servers may send [during a change](../operate/add-tls.md#add-or-change-the-password); empty for no login.")
+            .Secret("Gateway.Cluster.OtherPassword", "Cluster.OtherPassword").ReloadsRoutes("OtherPassword", "authorization other_password"),
         Option.Seconds<Credentials>("timeout", (c, value) => c with { Timeout = value })
             .Means("Seconds another server has to log in. With `tls`, the default is one second more than its `timeout`.", "2")
             .ReloadsRoutes("AuthTimeout", "authorization timeout"),
@@ -68,7 +71,7 @@ internal static class ClusterSchema
     {
         var given = reader.ReadBlock(AuthorizationKeys, entry, "authorization", new Credentials());
         var cluster = options.Cluster;
-        cluster = cluster with { User = given.User ?? cluster.User, Password = given.Password ?? cluster.Password };
+        cluster = cluster with { User = given.User ?? cluster.User, Password = given.Password ?? cluster.Password, OtherPassword = given.Other };
         return options with { Cluster = given.Timeout is { } timeout ? cluster with { AuthTimeout = timeout } : cluster };
     }
 

@@ -16,7 +16,7 @@ internal static class JetStreamSchema
     private static readonly string[] TuningOfNatsServer =
     [
         "max_outstanding_catchup", "max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit", "meta_compact", "meta_compact_size",
-        "meta_compact_sync", "max_concurrent_io", "extension_hint", "unique_tag",
+        "meta_compact_sync", "max_concurrent_io", "extension_hint",
     ];
 
     private static readonly OptionSchema<BatchLimits> Batch = new(
@@ -60,6 +60,8 @@ internal static class JetStreamSchema
             .Reloads("Gateway.JetStream.MaxFileBytes", "JetStream max_file_store"),
         Option.Checked<JetStreamOptions>("domain", OptionType.String, SetDomain)
             .Means("Second name of the API: `$JS.<domain>.API`."),
+        Option.String<JetStreamOptions>("unique_tag", (j, value) => j with { UniqueTag = value.Trim().ToLowerInvariant() })
+            .Means("How the `server_tags` begin that name [zones](../operate/zones.md), such as `az:`. No two replicas of a new stream share one."),
         Option.Boolean<JetStreamOptions>("strict", (j, value) => j with { IsStrict = value })
             .Means("Refuse a request if an unknown field of it has a value. `false` ignores such fields.", "true"),
         Option.Block<JetStreamOptions>("limits", Limits, (j, entry, reader) => j with { Limits = reader.ReadBlock(Limits, entry, "limits", j.Limits) })
@@ -75,7 +77,7 @@ internal static class JetStreamSchema
             .Means("Cipher for that key: `AES` or `ChaCha`. Default: that of `streaming.encryption_cipher`."),
         Option.Refused<JetStreamOptions>("tpm", "set an encryption_key", OptionType.Block),
         Option.String<JetStreamOptions>("prev_encryption_key", (j, value) => j with { PreviousKey = value }).Or("prev_key", "prev_ek")
-            .Means("Opens files of nats-server that are [taken over](../migrate/nats-server.md). A store of Bayou keeps the key that it began with.")
+            .Means("The key before a [change of keys](../operate/change-key.md). It also opens files of nats-server that are taken over.")
             .Secret("Gateway.JetStream.PreviousKey"),
         .. TuningOfNatsServer.Select(static name => Option.NotYet<JetStreamOptions>(name)),
     ]);

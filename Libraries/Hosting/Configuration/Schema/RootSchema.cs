@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 
@@ -16,6 +17,11 @@ internal static class RootSchema
         Option.Checked<TakeoverOptions>("without", OptionType.Strings, (t, value, _, _) => t with { Without = (string[])value })
             .Means("Names or ids of lost servers that the takeover of a cluster does not wait for.").Reloads("Takeover.Without"));
 
+    private static readonly OptionSchema<DashboardViewer> Viewer = new(
+        Option.String<DashboardViewer>("user", (viewer, value) => viewer with { User = value }).Means("Name of the login."),
+        Option.String<DashboardViewer>("password", (viewer, value) => viewer with { Password = value })
+            .Means("Its password, plain or as a bcrypt hash.").Secret("Gateway.DashboardViewer.Password"));
+
     private static readonly OptionSchema<ServerOptions> Bayou = new(
         Option.Boolean<ServerOptions>("allow_unprotected", (o, value) => o with { AllowUnprotected = value })
             .Means("Start although the configuration has a setting that Bayou refuses. The setting has no effect.", "false").Reloads("AllowUnprotected"),
@@ -27,6 +33,10 @@ internal static class RootSchema
                 + "may be `*`, a block each. The narrowest entry that matches holds."),
         Option.Checked<ServerOptions>("dashboard", OptionType.Address, SetDashboard)
             .Means("Address of the [dashboard](../operate/dashboard.md): a port on this machine, or `host:port`."),
+        TlsSchema.Dashboard,
+        Option.Block<ServerOptions>("dashboard_viewer", Viewer, (o, entry, reader) =>
+                o with { Gateway = o.Gateway with { DashboardViewer = reader.ReadBlock(Viewer, entry, "dashboard_viewer", new DashboardViewer()) } })
+            .Means("A login for the dashboard that [may only look](../operate/dashboard.md#from-other-machines)."),
         Option.Checked<ServerOptions>("duplicate_clients", OptionType.String, SetDuplicateClients)
             .Means("For a client whose id is taken: `ask` refuses it if the other client answers, as NATS Streaming does; `replace` closes the "
                 + "other client.", "ask"),
@@ -109,7 +119,6 @@ internal static class RootSchema
     /// <summary>A streaming configuration file without a <c>streaming</c> block.</summary>
     public static readonly OptionSchema<ServerOptions> StreamingOnly = StreamingSchema.Root;
 
-    /// <summary>Sets the dashboard's address. A port alone means loopback, since the pages are not for everybody.</summary>
     private static ServerOptions SetSenderSubjects(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var subjects = (string[])value;
@@ -121,6 +130,7 @@ internal static class RootSchema
         return options with { Streaming = options.Streaming with { SenderSubjects = subjects } };
     }
 
+    /// <summary>Sets the dashboard's address. A port alone means loopback, since the pages are not for everybody.</summary>
     private static ServerOptions SetDashboard(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;

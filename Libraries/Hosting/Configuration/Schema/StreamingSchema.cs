@@ -117,6 +117,8 @@ internal static class StreamingSchema
             .Means("`AES` (AES-256-GCM) or `CHACHA` (ChaCha20-Poly1305). Default: `AES` where the processor has it. Both are read."),
         Set<string>("encryption_key", Option.String, (s, value) => s with { EncryptionKey = value })
             .Means("Key for stored messages. `NATS_STREAMING_ENCRYPTION_KEY` in the environment overrides it.").Secret("Streaming.EncryptionKey"),
+        Set<string>("prev_encryption_key", Option.String, (s, value) => s with { PreviousKey = value }).Or("prev_key")
+            .Means("The key before a [change of keys](../operate/change-key.md).").Secret("Streaming.PreviousKey"),
         Option.String<ServerOptions>("syslog_name", (o, value) => o with { Logging = o.Logging with { SyslogName = value } })
             .Means("Name of the program in syslog lines.", "bayou"),
         Set<bool>("replace_durable", Option.Boolean, (s, value) => s with { ReplaceDurable = value })

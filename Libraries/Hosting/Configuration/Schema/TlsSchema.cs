@@ -58,12 +58,20 @@ internal static class TlsSchema
             .Reloads("MapUsers"),
         Option.Boolean<ServerOptions>(KnownUrls, (options, value) => ChangeRoutes(options, tls => tls with { ChecksKnownUrls = value }))
             .Means("Accept only servers whose certificate is for a host in `cluster.routes`.", "false").Reloads("ChecksKnownUrls"),
+        Option.Checked<ServerOptions>("mode", OptionType.String, SetMode)
+            .Means("`accept`, then `prefer`, then `require` [add TLS to a running cluster](../operate/add-tls.md).", "require").Reloads("Mode"),
         WithoutHandshakeFirst);
 
     private static readonly OptionSchema<ServerOptions> WebSocketKeys =
         MakeKeys(ChangeWebSockets, MakeMapping(ChangeWebSockets), ForServersAlone, WithoutHandshakeFirst);
 
     private static readonly OptionSchema<ServerOptions> MqttKeys = MakeKeys(ChangeMqtt, MakeMapping(ChangeMqtt), ForServersAlone, WithoutHandshakeFirst);
+
+    private static readonly OptionSchema<ServerOptions> DashboardKeys = MakeKeys(ChangeDashboard, ForServersAlone, WithoutHandshakeFirst);
+
+    /// <summary>The block for the dashboard.</summary>
+    public static readonly ConfigOption<ServerOptions> Dashboard = MakeBlock(DashboardKeys, ChangeDashboard, "dashboard_tls")
+        .Means("TLS for the [dashboard](../operate/dashboard.md#from-other-machines).");
 
     /// <summary>The block for connections between servers.</summary>
     public static readonly ConfigOption<ServerOptions> Routes = MakeBlock(RouteKeys, ChangeRoutes)
@@ -91,8 +99,8 @@ internal static class TlsSchema
         reader.ReadBlock(keys, entry, "tls", ChangeClients(new ServerOptions(), static tls => tls)).Gateway.Tls!;
 
     /// <summary>Makes a <c>tls</c> block. The block alone turns TLS on, even without any known key; the missing certificate is then reported.</summary>
-    private static ConfigOption<ServerOptions> MakeBlock(OptionSchema<ServerOptions> keys, Change change) =>
-        Option.Block<ServerOptions>("tls", keys, (options, entry, reader) => reader.ReadBlock(keys, entry, "tls", change(options, static tls => tls)));
+    private static ConfigOption<ServerOptions> MakeBlock(OptionSchema<ServerOptions> keys, Change change, string name = "tls") =>
+        Option.Block<ServerOptions>(name, keys, (options, entry, reader) => reader.ReadBlock(keys, entry, name, change(options, static tls => tls)));
 
     private static ConfigOption<ServerOptions> MakeMapping(Change change) =>
         Option.Boolean<ServerOptions>("verify_and_map", (options, value) => change(options, tls => tls with { MapUsers = value }))
@@ -284,6 +292,20 @@ internal static class TlsSchema
     {
         Gateway = options.Gateway with { WebSocket = options.Gateway.WebSocket with { Tls = change(options.Gateway.WebSocket.Tls ?? new TlsOptions()) } },
     };
+
+    private static ServerOptions SetMode(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
+    {
+        if (Array.FindAll(Enum.GetValues<ClusterTlsMode>(), mode => mode.ToString().Equals((string)value, StringComparison.OrdinalIgnoreCase)) is [var found])
+        {
+            return ChangeRoutes(options, tls => tls with { Mode = found });
+        }
+
+        reader.Refuse(entry, "accept, prefer or require");
+        return options;
+    }
+
+    private static ServerOptions ChangeDashboard(ServerOptions options, Func<TlsOptions, TlsOptions> change) =>
+        options with { Gateway = options.Gateway with { DashboardTls = change(options.Gateway.DashboardTls ?? new TlsOptions()) } };
 
     private static ServerOptions ChangeMqtt(ServerOptions options, Func<TlsOptions, TlsOptions> change) => options with
     {

@@ -58,7 +58,7 @@ public sealed class AdministrationEndpointsTests
     }
 
     [Theory]
-    [InlineData("?state=sad", "Allowed are: damaged, moving, no_leader, no_quorum, stopped, under_replicated")]
+    [InlineData("?state=sad", "Allowed are: damaged, in_one_zone, moving, no_leader, no_quorum, stopped, under_replicated")]
     [InlineData("?offset=x", "offset")]
     public async Task GroupsPage_SaysWhatMakesNoSense(string query, string error)
     {

@@ -22,6 +22,8 @@ internal sealed class FakeAdministration : IClusterAdministration
 
     public Task<AdminResult> RemoveAsync(string node, bool dryRun) => Note($"remove {node}", dryRun);
 
+    public Task<AdminResult> BalanceAsync(bool dryRun) => Note("balance", dryRun);
+
     private Task<AdminResult> Note(string action, bool dryRun)
     {
         Asked.Add(dryRun ? action + " (dry run)" : action);

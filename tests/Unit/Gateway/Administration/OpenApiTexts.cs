@@ -30,13 +30,14 @@ internal static class OpenApiTexts
         ["/bayou/cluster"] = new("The nodes of the cluster"),
         ["/bayou/groups"] = new(
             "The groups and their replicas",
-            new("state", Values: "damaged moving no_leader no_quorum stopped under_replicated"),
+            new("state", Values: "damaged in_one_zone moving no_leader no_quorum stopped under_replicated"),
             new("channel", "Only the group of this channel."),
             Offset,
             Limit),
         ["/bayou/cluster/transfer"] = new("Have another node lead a group"),
         ["/bayou/cluster/drain"] = new("Have a node lead nothing until it is added again"),
         ["/bayou/cluster/add"] = new("Have a node take part in full"),
+        ["/bayou/cluster/balance"] = new("Spread replicas over the zones and evenly over the nodes"),
         ["/bayou/cluster/remove"] = new("Move everything that a node has to others, then take it out"),
         ["/bayou/channels"] = new("The channels", new("channel", "A channel, or a pattern with * and >."), Only, Offset, Limit),
         ["/bayou/subscriptions"] = new(

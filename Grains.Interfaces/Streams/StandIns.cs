@@ -1,12 +1,10 @@
-using Bayou.Grains.Interfaces.Streams;
-
-namespace Bayou.Gateway.JetStream.Backups;
+namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
 /// Stand-ins for messages that are gone. A stream learns ids, and a mirror its position, only from stored messages. So a restore stores an empty message in
 /// their place, on a subject of its own, and purges that subject at its end.
 /// </summary>
-internal sealed class StandIns
+public sealed class StandIns
 {
     public string Subject { get; } = $"_gone.{Guid.NewGuid():N}";
 

@@ -1,0 +1,133 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Bayou.Grains.Interfaces;
+using Google.Protobuf;
+
+namespace Bayou.Grains.Backups;
+
+/// <summary>
+/// Generations of backups that share what has not changed between them. An <see cref="IOException"/> names the file that is missing or damaged.
+/// <code>
+///   generations/2026-01-31T140000Z   a Generation, then its SHA-256; written last, so a backup that broke off leaves none
+///   pieces/3f/3f09…                  a Piece, named by its SHA-256
+/// </code>
+/// </summary>
+public sealed class BackupRepository(IBackupFolder folder)
+{
+    private const string Generations = "generations";
+    private const string Pieces = "pieces";
+
+    /// <summary>The names of the generations, oldest first.</summary>
+    public async Task<string[]> ListAsync() =>
+        [.. (await folder.ListAsync(Generations)).Keys.Select(static path => path[(Generations.Length + 1)..]).Where(IsName).Order(StringComparer.Ordinal)];
+
+    /// <summary>Opens a generation; without a name, the newest.</summary>
+    public async Task<SavedGeneration> OpenAsync(string? name)
+    {
+        var names = await ListAsync();
+        name ??= names.Length > 0 ? names[^1] : throw new IOException("There is no backup in this place.");
+        var path = $"{Generations}/{name}";
+        var bytes = (names.Contains(name) ? await folder.ReadAsync(path) : null)
+            ?? throw new IOException($"There is no generation {name}. The newest are: {string.Join(", ", names.TakeLast(5))}.");
+        var length = bytes.Length - SHA256.HashSizeInBytes;
+        return length > 0 && SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length))
+            ? new SavedGeneration(this, name, Generation.Parser.ParseFrom(bytes, 0, length))
+            : throw new IOException($"{path} is damaged.");
+    }
+
+    /// <summary>Adds a generation, and removes all but the newest ones with the pieces that only they had.</summary>
+    /// <param name="source">The cluster.</param>
+    /// <param name="pattern">The channels and streams to save.</param>
+    /// <param name="keep">Generations that stay, the new one included.</param>
+    /// <param name="warn">Takes a sentence about an older generation that cannot be read.</param>
+    public async Task<AddedGeneration> AddAsync(IBackupSource source, string pattern, int keep, Action<string> warn)
+    {
+        await using var writing = await folder.LockAsync();
+        var names = await ListAsync();
+        var former = names.Length == 0 ? null : await TryOpenAsync(names[^1], warn);
+        var writer = new GenerationWriter(folder, source, await folder.ListAsync(Pieces));
+        var generation = await writer.WriteAsync(pattern, former?.Content);
+
+        // A lock on a bucket can expire, and another backup may then have removed pieces.
+        var present = await folder.ListAsync(Pieces);
+        if (generation.Channels.SelectMany(PiecesOf).FirstOrDefault(piece => !present.ContainsKey(PathOf(piece))) is { } missing)
+        {
+            throw new IOException($"{PathOf(missing)} has vanished while the backup ran.");
+        }
+
+        var name = NameAfter(names, DateTimeOffset.FromUnixTimeMilliseconds(generation.Head.TakenAt));
+        var bytes = generation.ToByteArray();
+        await folder.WriteAsync($"{Generations}/{name}", (byte[])[.. bytes, .. SHA256.HashData(bytes)]);
+        var removed = await PruneAsync([.. names, name], keep, present, warn);
+        return new AddedGeneration(new SavedGeneration(this, name, generation), writer.WrittenBytes + bytes.Length, removed);
+    }
+
+    internal static string PathOf(Piece piece) => Convert.ToHexStringLower(piece.Hash.Span) is var hash ? $"{Pieces}/{hash[..2]}/{hash}" : "";
+
+    internal static IEnumerable<Piece> PiecesOf(SavedChannel channel) => channel.StatePiece is { } state ? channel.Pieces.Append(state) : channel.Pieces;
+
+    internal async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
+    {
+        var bytes = await folder.ReadAsync(PathOf(piece));
+        return bytes is not null && piece.Hash.Span.SequenceEqual(SHA256.HashData(bytes))
+            ? bytes
+            : throw new IOException($"{PathOf(piece)} is {(bytes is null ? "missing" : "damaged")}. It is a part of {channel.Stream}.");
+    }
+
+    private static bool IsName(string name) => TimeOf(name) is not null;
+
+    private static DateTimeOffset? TimeOf(string name) =>
+        DateTimeOffset.TryParseExact(name, "yyyy-MM-ddTHHmmss'Z'", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
+
+    /// <summary>Names go by the time. A new one sorts last even if the clock was set back, or it would be the first to be removed.</summary>
+    private static string NameAfter(string[] names, DateTimeOffset time) =>
+        (names.Length > 0 && TimeOf(names[^1])!.Value.AddSeconds(1) is var next && next > time ? next : time)
+            .UtcDateTime.ToString("yyyy-MM-ddTHHmmss'Z'", CultureInfo.InvariantCulture);
+
+    private async Task<SavedGeneration?> TryOpenAsync(string name, Action<string> warn)
+    {
+        try
+        {
+            return await OpenAsync(name);
+        }
+        catch (IOException exception)
+        {
+            warn(exception.Message);
+            return null;
+        }
+    }
+
+    private async Task<int> PruneAsync(string[] names, int keep, Dictionary<string, long> unused, Action<string> warn)
+    {
+        var removed = names.SkipLast(keep).ToList();
+        foreach (var name in removed)
+        {
+            await folder.DeleteAsync($"{Generations}/{name}");
+        }
+
+        foreach (var name in names.TakeLast(keep))
+        {
+            // What a generation that cannot be read now needs is unknown, so every piece stays.
+            if (await TryOpenAsync(name, warn) is not { } kept)
+            {
+                return removed.Count;
+            }
+
+            kept.Content.Channels.SelectMany(PiecesOf).ToList().ForEach(piece => unused.Remove(PathOf(piece)));
+        }
+
+        // Files of other names are not this program's.
+        foreach (var path in unused.Keys.Where(static path => path.Split('/') is [_, { Length: 2 }, { Length: >= 2 * SHA256.HashSizeInBytes }]))
+        {
+            await folder.DeleteAsync(path);
+        }
+
+        return removed.Count;
+    }
+}
+
+/// <summary>The result of a backup to a repository.</summary>
+/// <param name="Generation">The new generation.</param>
+/// <param name="WrittenBytes">What was new, and had to be written.</param>
+/// <param name="Removed">Number of the old generations that went.</param>
+public sealed record AddedGeneration(SavedGeneration Generation, long WrittenBytes, int Removed);

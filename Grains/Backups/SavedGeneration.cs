@@ -1,0 +1,112 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Google.Protobuf;
+
+namespace Bayou.Grains.Backups;
+
+/// <summary>A generation of a <see cref="BackupRepository"/>, or a selection of its streams.</summary>
+public sealed class SavedGeneration
+{
+    private readonly BackupRepository _repository;
+
+    internal SavedGeneration(BackupRepository repository, string name, Generation content) => (_repository, Name, Content) = (repository, name, content);
+
+    public string Name { get; }
+
+    public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(Content.Head.TakenAt);
+
+    /// <summary>Its streams and channels, as their users know them.</summary>
+    public IReadOnlyList<string> Streams => [.. Content.Channels.Select(static channel => new ChannelName(channel.Name).Shown)];
+
+    /// <summary>Bytes of all its pieces, also of those that it shares.</summary>
+    public long Bytes => Content.Channels.SelectMany(BackupRepository.PiecesOf).Sum(static piece => piece.Bytes);
+
+    internal Generation Content { get; }
+
+    /// <summary>Narrows it down to an account, to a stream or channel, or to both.</summary>
+    /// <exception cref="IOException">It has no such thing.</exception>
+    public SavedGeneration Select(string? account, string? stream)
+    {
+        var key = stream is null || account is null || !ChannelKey.IsName(stream) ? stream : new ChannelKey(account, stream).ToString();
+        var selected = Where(channel => (account is null || ChannelKey.Parse(channel.Name).Account == account)
+            && (key is null || key == channel.Stream || key == channel.Name));
+        return selected.Content.Channels.Count > 0 || (account, stream) is (null, null)
+            ? selected
+            : throw new IOException($"Generation {Name} has {(key is null ? $"nothing of account {account}" : $"no stream {key}")}.");
+    }
+
+    /// <summary>Splits it into what a cluster lacks, and what it has by the same names.</summary>
+    public async Task<(SavedGeneration Missing, SavedGeneration Existing)> CompareAsync(IBackupSource cluster)
+    {
+        var names = Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels
+            .Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
+        return (Where(channel => !names.Contains(channel.Stream)), Where(channel => names.Contains(channel.Stream)));
+    }
+
+    /// <summary>Each stream on its own; origins come before the streams that copy them.</summary>
+    public IEnumerable<SavedGeneration> Split() => Content.Channels.Reverse()
+        .Select(channel => new SavedGeneration(_repository, Name, new Generation { Head = Content.Head, Channels = { channel } }));
+
+    /// <summary>Reads every piece, and returns a sentence about each that is missing or damaged.</summary>
+    /// <param name="results">What was found for pieces of other generations, which are not read again. Null for a sound one.</param>
+    public async Task<IReadOnlyList<string>> VerifyAsync(Dictionary<string, string?> results)
+    {
+        var faults = new List<string>();
+        foreach (var channel in Content.Channels)
+        {
+            foreach (var piece in BackupRepository.PiecesOf(channel))
+            {
+                var path = BackupRepository.PathOf(piece);
+                if ((results[path] = results.TryGetValue(path, out var known) ? known : await FindFaultAsync(channel, piece)) is { } fault)
+                {
+                    faults.Add(fault);
+                }
+            }
+        }
+
+        return faults;
+    }
+
+    /// <summary>Writes it as one backup, for <see cref="BackupReader"/> or, with each state before its messages, for a running cluster.</summary>
+    public async Task WriteAsync(Stream target, bool isStateFirst, CancellationToken cancellation)
+    {
+        await BackupPartHeader.WriteAsync(target, BackupPart.Head, Content.Head.ToByteArray(), cancellation);
+        foreach (var channel in Content.Channels)
+        {
+            var state = channel.StatePiece is { } large ? await _repository.ReadAsync(channel, large) : channel.State.Memory;
+            await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
+            if (isStateFirst)
+            {
+                await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
+            }
+
+            foreach (var piece in channel.Pieces)
+            {
+                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, await _repository.ReadAsync(channel, piece), cancellation);
+            }
+
+            if (!isStateFirst)
+            {
+                await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
+            }
+        }
+
+        await BackupPartHeader.WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
+    }
+
+    private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
+        new(_repository, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) } });
+
+    private async Task<string?> FindFaultAsync(SavedChannel channel, Piece piece)
+    {
+        try
+        {
+            await _repository.ReadAsync(channel, piece);
+            return null;
+        }
+        catch (IOException exception)
+        {
+            return exception.Message;
+        }
+    }
+}

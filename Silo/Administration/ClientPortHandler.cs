@@ -1,0 +1,125 @@
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Net;
+using System.Text;
+using Bayou.Gateway.Pages.Administration;
+using NATS.Client.Core;
+
+namespace Bayou.Silo.Administration;
+
+/// <summary>Carries requests for pages and actions over a NATS connection instead of HTTP; see <see cref="ClientRequests"/>.</summary>
+internal sealed class ClientPortHandler : HttpMessageHandler
+{
+    /// <summary>Longer than any wait of the callers, who cancel their requests themselves.</summary>
+    private static readonly NatsSubOpts Patient = new() { Timeout = TimeSpan.FromDays(1), ThrowIfNoResponders = true };
+
+    private readonly NatsConnection _nats;
+    private readonly TaskCompletionSource<string> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _closed = new();
+
+    public ClientPortHandler(NatsOpts options)
+    {
+        _nats = new NatsConnection(options);
+        _nats.ServerError += (_, refused) =>
+        {
+            _refusal.TrySetResult(refused.Message);
+            return ValueTask.CompletedTask;
+        };
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var page = request.RequestUri!.AbsolutePath["/bayou/".Length..].Replace('/', '.');
+        var payload = request.Content is null
+            ? Encoding.UTF8.GetBytes(request.RequestUri.Query)
+            : await request.Content.ReadAsByteArrayAsync(cancellationToken);
+        try
+        {
+            await _nats.ConnectAsync().AsTask().WaitAsync(cancellationToken);
+        }
+        catch (NatsException exception)
+        {
+            throw exception.GetBaseException() is NatsServerException { IsAuthError: true } refused
+                ? new HttpRequestException($"The login was refused: {refused.Error}", inner: null, HttpStatusCode.Unauthorized)
+                : new HttpRequestException(HttpRequestError.ConnectionError, exception.GetBaseException().Message);
+        }
+
+        var first = await AskAsync(page, payload, cancellationToken);
+        var body = new Pipe();
+        _ = CopyAsync(first, body.Writer, _closed.Token);
+        return new HttpResponseMessage(StatusOf(first)) { Content = new StreamContent(body.Reader.AsStream()) };
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && !_closed.IsCancellationRequested)
+        {
+            _closed.Cancel();
+            _closed.Dispose();
+
+            // The base class knows no other way to dispose, and the command has nothing left to send.
+            _ = _nats.DisposeAsync().AsTask();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private static HttpStatusCode StatusOf(NatsMsg<byte[]> part) =>
+        part.Headers?.TryGetLastValue(ClientRequests.StatusHeader, out var text) == true && int.TryParse(text, CultureInfo.InvariantCulture, out var status)
+            ? (HttpStatusCode)status
+            : throw new HttpRequestException("Another program than a Bayou server has answered.");
+
+    private async Task CopyAsync(NatsMsg<byte[]> part, PipeWriter body, CancellationToken closed)
+    {
+        try
+        {
+            var status = StatusOf(part);
+            while (!(await body.WriteAsync(part.Data, closed)).IsCompleted && part.Headers!.TryGetLastValue(ClientRequests.NextHeader, out var next))
+            {
+                part = await AskAsync(ClientRequests.Next, Encoding.UTF8.GetBytes(next), closed);
+                if (StatusOf(part) != status)
+                {
+                    throw new HttpRequestException("The server has broken its answer off.");
+                }
+            }
+
+            await body.CompleteAsync();
+        }
+        catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException)
+        {
+            await body.CompleteAsync(new IOException(exception.Message, exception));
+        }
+    }
+
+    private async Task<NatsMsg<byte[]>> AskAsync(string page, byte[] payload, CancellationToken cancellation)
+    {
+        var lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _nats.ConnectionDisconnected += OnLostAsync;
+        try
+        {
+            var asking = _nats.RequestAsync<byte[], byte[]>(ClientRequests.Prefix + page, payload, replyOpts: Patient, cancellationToken: cancellation).AsTask();
+            var first = await Task.WhenAny(asking, _refusal.Task, lost.Task);
+            return first == asking ? await asking
+                : first == lost.Task ? throw new HttpRequestException("The connection broke before the answer came.")
+                : throw new HttpRequestException($"The server refused: {await _refusal.Task}", inner: null, HttpStatusCode.Forbidden);
+        }
+        catch (NatsNoRespondersException)
+        {
+            throw new HttpRequestException("This address takes no such request. It may be a gateway, an older version, or another program than Bayou.");
+        }
+        catch (NatsException exception)
+        {
+            throw new HttpRequestException(exception.Message, exception);
+        }
+        finally
+        {
+            _nats.ConnectionDisconnected -= OnLostAsync;
+        }
+
+        ValueTask OnLostAsync(object? sender, NatsEventArgs args)
+        {
+            lost.TrySetResult();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using System.CommandLine;
+using Bayou.Grains.Backups;
+using Bayou.Silo.Backups;
+using Bayou.Silo.Commands;
+
+namespace Bayou.Silo.Administration;
+
+/// <summary><c>bayou restore --server</c>: restores streams from a repository of backups into a running server or cluster.</summary>
+internal sealed class LiveRestoreCommand(AdminConsole console)
+{
+    public const string Name = "restore";
+
+    /// <summary>In base64 this stays below the length of a request that a server takes.</summary>
+    private const int PortionBytes = 45 << 10;
+
+    private readonly BackupPlace _place = new();
+    private readonly Option<string> _from = new("--from")
+    {
+        Description = "Directory, or s3://bucket/folder, that \"bayou backup --to\" has written",
+        HelpName = "place",
+        Required = true,
+    };
+    private readonly Option<bool> _skip = new("--skip-existing") { Description = "Leave out the streams that the cluster has, instead of refusing" };
+
+    /// <summary>Whether a command line names a running server. The other form takes a server's own flags, where <c>-s</c> stands alone for the syslog.</summary>
+    public static bool Handles(IReadOnlyList<string> args) => args is [Name, ..] && args.Index().Any(word =>
+        word.Item.Split('=')[0] is "--server" or "--context" || (word.Item == "-s" && word.Index + 1 < args.Count && !args[word.Index + 1].StartsWith('-')));
+
+    public Command Create()
+    {
+        var command = console.Extend(new Command(Name, "Restore streams and channels: with --server into a running cluster, else into a new store")
+        {
+            _from, _skip, console.DryRun,
+        });
+        _place.AddTo(command);
+        command.SetAction((parse, cancellation) => console.RunAsync(parse, "Not restored", client => RestoreAsync(parse, client, cancellation)));
+        return command;
+    }
+
+    private static async Task<AdminAnswer> SendAsync(AdminClient client, SavedGeneration stream, CancellationToken cancellation)
+    {
+        await using var backup = GenerationStream.Open(stream, isStateFirst: true);
+        var (id, portion) = (Guid.NewGuid().ToString("N"), new byte[PortionBytes]);
+        AdminAnswer? answer = null;
+        for (var offset = 0L; await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count; offset += count)
+        {
+            answer = await client.ActAsync(
+                "restore", new Dictionary<string, object?> { ["id"] = id, ["offset"] = offset, ["base64"] = portion[..count] }, cancellation);
+            if (!answer.IsSuccess)
+            {
+                throw new AdminRefusalException(answer);
+            }
+        }
+
+        return answer!;
+    }
+
+    private async Task<int> RestoreAsync(ParseResult parse, AdminClient client, CancellationToken cancellation)
+    {
+        var from = parse.GetValue(_from)!;
+        using var folder = BackupPlace.IsRepository(from)
+            ? BackupPlace.Open(from)
+            : throw new IOException($"{from} is no directory. A running cluster is restored from what \"bayou backup --to\" has written.");
+        var (missing, existing) = await (await _place.SelectAsync(parse, folder)).CompareAsync(new RemoteBackupSource(client, cancellation));
+        if (existing.Streams.Count > 0 && !parse.GetValue(_skip))
+        {
+            throw new IOException(
+                $"The cluster has {string.Join(", ", existing.Streams.Take(20))}{(existing.Streams.Count > 20 ? " and more" : "")}, and nothing was changed. "
+                + "Delete what is to be replaced, or add --skip-existing.");
+        }
+
+        await BackupPlace.RequireWholeAsync(missing);
+        await console.Output.WriteLineAsync($"Generation {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
+        foreach (var stream in missing.Split())
+        {
+            await console.Output.WriteAsync(parse.GetValue(console.DryRun)
+                ? $"Would restore {PayloadText.Escape(stream.Streams[0])}.\n"
+                : AdminTables.Action((await SendAsync(client, stream, cancellation)).Content));
+        }
+
+        return AdminExitCode.Done;
+    }
+}

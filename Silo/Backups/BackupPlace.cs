@@ -1,0 +1,44 @@
+using System.CommandLine;
+using Bayou.Grains.Backups;
+
+namespace Bayou.Silo.Backups;
+
+/// <summary>The options that choose what to take from a repository of backups.</summary>
+internal sealed class BackupPlace
+{
+    private readonly Option<string?> _account = new("--account") { Description = "Only the streams of this account; $G is that of clients without one" };
+    private readonly Option<string?> _stream = new("--stream") { Description = "Only this stream or channel" };
+    private readonly Option<string?> _generation = new("--generation") { Description = "Name of a generation (default: the newest)", HelpName = "name" };
+
+    /// <summary>Whether a place is a directory or a bucket, and not a single file.</summary>
+    public static bool IsRepository(string place) => place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || Directory.Exists(place);
+
+    public static IBackupFolder Open(string place) =>
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? new BucketFolder(place)
+        : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
+        : new DirectoryFolder(place);
+
+    /// <summary>Reads every piece of a generation.</summary>
+    /// <exception cref="IOException">One is missing or damaged.</exception>
+    public static async Task RequireWholeAsync(SavedGeneration generation)
+    {
+        if (await generation.VerifyAsync([]) is [_, ..] faults)
+        {
+            throw new IOException($"Generation {generation.Name} cannot be restored, and nothing was changed:\n{string.Join('\n', faults.Take(20))}");
+        }
+    }
+
+    public Command AddTo(Command command)
+    {
+        command.Options.Add(_generation);
+        command.Options.Add(_account);
+        command.Options.Add(_stream);
+        return command;
+    }
+
+    /// <summary>Whether the command line asks for a generation, or a part of one.</summary>
+    public bool IsChosen(ParseResult parse) => (parse.GetValue(_generation) ?? parse.GetValue(_account) ?? parse.GetValue(_stream)) is not null;
+
+    public async Task<SavedGeneration> SelectAsync(ParseResult parse, IBackupFolder folder) =>
+        (await new BackupRepository(folder).OpenAsync(parse.GetValue(_generation))).Select(parse.GetValue(_account), parse.GetValue(_stream));
+}
