@@ -17,7 +17,7 @@ readonly CLIENTS=tests/Conformance/Clients # Has the lock file of the clients fr
 readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants them: ten seconds.
 readonly PATIENT="Simulation Mutants"      # Suites that mind no other load.
 readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the tests alone.
-export PATH="$PATH:$TOOLS/bin"
+export PATH="$PATH:$TOOLS/bin:$TOOLS/s3/bin"
 readonly STAGE="${1:-quick}"
 WORK=$(mktemp -d)
 readonly WORK
@@ -130,6 +130,9 @@ install_programs() {
 
 # Debian has no package of it.
 install_helm() { has helm || { has micromamba && micromamba create -q -y -p "$TOOLS" -c conda-forge kubernetes-helm >/dev/null; }; }
+
+# A server that speaks S3. Debian has no package of it.
+install_s3() { has weed || { has micromamba && micromamba create -q -y -p "$TOOLS/s3" -c conda-forge seaweedfs >/dev/null; }; }
 
 # An emulator of another processor, and the libraries there that .NET needs.
 install_emulator() {
@@ -355,6 +358,7 @@ long() {
   suite_timeout=3600
   install_programs
   install_emulator
+  install_s3 || printf 'SeaweedFS cannot be had; the test of backups to S3 is skipped.\n'
   check "Build" build Solution.sln || finish
   publish_server
   export BAYOU_PROPERTY_CASES="${BAYOU_PROPERTY_CASES:-100000}" BAYOU_KILL_ROUNDS="${BAYOU_KILL_ROUNDS:-50}"

@@ -116,6 +116,11 @@ public static class GrainServices
             services.AddSingleton(type, server.GetRequiredService(type));
         }
 
+        if (server.GetService<PayloadCipher>() is { } cipher)
+        {
+            services.AddSingleton(cipher);
+        }
+
         services.AddSingleton<SessionDirectory>();
         services.AddSingleton<SessionRecovery>();
         services.AddSingleton<WildcardChannels>();

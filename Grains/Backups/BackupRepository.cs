@@ -81,7 +81,7 @@ public sealed class BackupRepository(IBackupFolder folder)
 
     /// <summary>Names go by the time. A new one sorts last even if the clock was set back, or it would be the first to be removed.</summary>
     private static string NameAfter(string[] names, DateTimeOffset time) =>
-        (names.Length > 0 && TimeOf(names[^1])!.Value.AddSeconds(1) is var next && next > time ? next : time)
+        (names.Length > 0 && TimeOf(names[^1])!.Value.AddSeconds(1) is var next && next.UtcTicks > time.UtcTicks ? next : time)
             .UtcDateTime.ToString("yyyy-MM-ddTHHmmss'Z'", CultureInfo.InvariantCulture);
 
     private async Task<SavedGeneration?> TryOpenAsync(string name, Action<string> warn)

@@ -59,7 +59,7 @@ public sealed class EncryptionGrain(
         // Where no server was ever seen running without the key, all were stopped for the change, and those still to come have it or are refused.
         var isAwaited = known.Awaited?.SequenceEqual(offer.Fingerprint) == true;
         var servers = host.Services.Peers.Current.Silos.Values;
-        if (offer.SeesOtherKey || !IsOwn(offer.Fingerprint) || (isAwaited && servers.Count() > 1 && !servers.All(silo => offer.Holders.Contains(silo.Name))))
+        if (offer.SeesOtherKey || !IsOwn(offer.Fingerprint) || (isAwaited && servers.Length > 1 && !servers.All(silo => offer.Holders.Contains(silo.Name))))
         {
             await (isAwaited ? Task.CompletedTask : SaveAsync(new() { Fingerprint = known.Fingerprint, Former = known.Former, Awaited = offer.Fingerprint }));
             return Answer(KeyVerdict.Waiting);

@@ -2,6 +2,7 @@ using System.Buffers;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Replicas;
 using Bayou.Storage;
 
 namespace Bayou.Grains.Leaders;
@@ -56,25 +57,7 @@ public sealed partial class ChannelGrain
         return null;
     }
 
-    /// <summary>Runs a read off the grain threads, since the disk may be slow.</summary>
-    private Task<T> ReadAsync<T>(Func<T> read)
-    {
-        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        host.Services.Scheduler.RunLong(() =>
-        {
-            try
-            {
-                result.SetResult(read());
-            }
-            catch (Exception exception)
-            {
-                result.SetException(exception);
-            }
-
-            return Task.CompletedTask;
-        });
-        return result.Task;
-    }
+    private Task<T> ReadAsync<T>(Func<T> read) => host.Services.Scheduler.ReadAsync(read);
 
     private static byte[] Read(IBatchReader reader, ulong last)
     {

@@ -376,6 +376,19 @@ public sealed class MetadataStateMachine
     {
         var elected = _channels.Zones.Spread(_silos.Active.Where(silo => !HasVote(silo)), MaxVoters, _voters.Select(static voter => new ReplicaId(voter).Silo));
         _voters.AddRange(elected.Skip(_voters.Count).Select(static silo => new ReplicaId(silo).Value));
+        DropRiskyVotes();
+    }
+
+    /// <summary>Fewer votes are safer where one zone would have half of them, as with four servers in three zones.</summary>
+    private void DropRiskyVotes()
+    {
+        var (zones, fewer) = (_channels.Zones, _voters.ToList());
+        while (fewer.Count > 3 && zones.FindFatal(fewer).FirstOrDefault() is { } fatal)
+        {
+            fewer.RemoveAt(fewer.FindLastIndex(voter => zones.Of(new ReplicaId(voter).Silo) == fatal));
+        }
+
+        _voters = zones.FindFatal(fewer).Any() ? _voters : fewer;
     }
 
     private MetadataResult Balance(SiloNumber[] silos)
@@ -387,6 +400,7 @@ public sealed class MetadataStateMachine
             _voters = [.. _voters.Select(voter => new ReplicaId(voter).Silo == move.Source ? new ReplicaId(move.Target).Value : voter)];
         }
 
+        DropRiskyVotes();
         return MetadataResult.Of(SiloNumber.None);
     }
 

@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Grains.Backups;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
-using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;

@@ -74,6 +74,6 @@ public sealed class GrainMetrics
         _host.Channels.Count(channel => channel.Replica.SeeksLeader) + (_host is { IsFormed: true, Metadata.Replica.SeeksLeader: true } ? 1 : 0);
 
     private IEnumerable<Measurement<double>> MeasureBackupAge() => _host.IsFormed && _host.Metadata.Machine.BackedUpAt is { } time
-        ? [new(Math.Max(0, (_host.Services.Time.GetUtcNow() - time).TotalSeconds))]
+        ? [new(Math.Max(0, (_host.Services.Time.GetUtcNow().ToUnixTimeMilliseconds() - time.ToUnixTimeMilliseconds()) / 1000.0))]
         : [];
 }

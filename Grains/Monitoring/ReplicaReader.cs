@@ -9,8 +9,8 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Describes the replicas of this silo.</summary>
 public sealed class ReplicaReader(ReplicaHost host)
 {
-    /// <summary>Reads the lengths of all files, so it runs on the thread pool.</summary>
-    public Task<ServerFacts> DescribeServerAsync() => Task.Run(() => new ServerFacts(
+    /// <summary>Reads the lengths of all files.</summary>
+    public Task<ServerFacts> DescribeServerAsync() => host.Services.Scheduler.ReadAsync(() => new ServerFacts(
         [.. host.Tags],
         host.Services.Store.Files is { } files && files.MeasureFiles() is var sizes
             ? new DiskUsage(sizes.Messages, sizes.Journal, sizes.Ballast, sizes.Other, files.FreeBytes)

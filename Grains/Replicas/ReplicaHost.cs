@@ -204,14 +204,16 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     Task<bool> IChannelPorts.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
 
     Task<bool> IChannelPorts.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
-        TryAskHere(channel, consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed))
-        ?? (_channels.PlacementOf(channel) is { } placement
+        FindLed(channel) is { } here && Subscriptions.Server is { } server
+        ? server.TryAskAsync(here.Group, consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed))
+        : (_channels.PlacementOf(channel) is { } placement
             ? Subscriptions.TryAcknowledgeAsync(placement.Group, consumer, acks, isConfirmed)
             : Task.FromResult(false));
 
     Task<bool> IChannelPorts.TryPullAsync(ChannelName channel, string consumer, PullOrder order) =>
-        TryAskHere(channel, consumer, delivery => delivery.PullAsync(order))
-        ?? (_channels.PlacementOf(channel) is { } placement ? Subscriptions.TryPullAsync(placement.Group, consumer, order) : Task.FromResult(false));
+        FindLed(channel) is { } here && Subscriptions.Server is { } server ? server.TryAskAsync(here.Group, consumer, delivery => delivery.PullAsync(order))
+        : _channels.PlacementOf(channel) is { } placement ? Subscriptions.TryPullAsync(placement.Group, consumer, order)
+        : Task.FromResult(false);
 
     async Task<PublishResult?> IChannelPorts.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
         ? await _channels.Forwarder.TryForwardAsync(_channels, group, WorkerOf(group), batch)
@@ -414,8 +416,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         };
 
     /// <summary>Null unless this silo is sure to lead the channel.</summary>
-    private Task<bool>? TryAskHere(ChannelName channel, string consumer, Func<ConsumerDelivery, Task<bool>> ask) =>
-        FindChannel(channel) is { HoldsLease: true } here ? Subscriptions.Server?.TryAskAsync(here.Group, consumer, ask) : null;
+    private ChannelReplica? FindLed(ChannelName channel) => FindChannel(channel) is { HoldsLease: true } here ? here : null;
 
     private ReplicaWorker WorkerOf(GroupId group) => _workers[group.Value % (ulong)_workers.Length];
 

@@ -22,6 +22,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
     private const int SigStop = 19;
     private const string StreamingReady = "STREAM: Streaming Server is ready";
     private const string Listening = "] Server is ready";
+    private const string ListeningAsJson = "\"Server is ready\"";
 
     private readonly Process _process;
     private readonly Lock _reading = new();
@@ -224,7 +225,8 @@ public sealed partial class ServerProcess : IAsyncDisposable
                 Volatile.Write(ref _processId, int.Parse(match.Groups["id"].Value, CultureInfo.InvariantCulture));
             }
 
-            var isReadyLine = line.Contains(StreamingReady, StringComparison.Ordinal) || line.EndsWith(Listening, StringComparison.Ordinal);
+            var isReadyLine = line.Contains(StreamingReady, StringComparison.Ordinal) || line.EndsWith(Listening, StringComparison.Ordinal)
+                || line.Contains(ListeningAsJson, StringComparison.Ordinal);
             if (isReadyLine && ++_readyLines == (Launch.IsStreaming ? 2 : 1))
             {
                 _ready.TrySetResult(_processId);

@@ -33,7 +33,7 @@ public sealed class ReleasedNameTests
         var actual = string.Join('\n', stored.Select(Describe).Order(StringComparer.Ordinal));
         const string Released = """
             Bayou.Grains.Encryption.EncryptionState, Bayou.Grains
-              Fingerprint
+              Awaited Fingerprint Former
             Bayou.Grains.Interfaces.Identity.ClientId, Bayou.Grains.Interfaces
               Value
             Bayou.Grains.Interfaces.Identity.ConnId, Bayou.Grains.Interfaces

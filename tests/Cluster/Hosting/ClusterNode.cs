@@ -17,6 +17,8 @@ public sealed class ClusterNode(string name, IPEndPoint endpoint, ServerLaunch l
     /// <summary>Where its data are.</summary>
     public string DataDirectory => Path.Combine(launch.Directory, data);
 
+    public string ConfigurationFile => launch.ConfigurationFile!;
+
     /// <summary>Program that the next start runs.</summary>
     public string Program { get; set; } = launch.Program;
 

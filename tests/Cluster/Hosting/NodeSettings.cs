@@ -40,17 +40,24 @@ public sealed record NodeSettings
     /// <summary>Password of the user <c>servers</c> on the routes; null for no login.</summary>
     public string? RoutePassword { get; init; }
 
+    /// <summary>A second password that it accepts there.</summary>
+    public string? OtherRoutePassword { get; init; }
+
     /// <summary>Its route port as others name it.</summary>
     public string Route => $"nats-route://{(RoutePassword is null ? "" : $"servers:{RoutePassword}@")}{Address}:{RoutePort}";
 
     /// <summary>The login in <c>cluster</c>.</summary>
-    public string RouteLogin => RoutePassword is null ? "" : $"authorization {{ user: servers, password: {RoutePassword} }}";
+    public string RouteLogin => RoutePassword is null ? ""
+        : $"authorization {{ user: servers, password: {RoutePassword}{(OtherRoutePassword is null ? "" : $", other_password: '{OtherRoutePassword}'")} }}";
 
     /// <summary>More settings at the top level, in the configuration language.</summary>
     public string More { get; init; } = "";
 
     /// <summary>More settings in <c>cluster</c>.</summary>
     public string MoreCluster { get; init; } = "";
+
+    /// <summary>More settings in <c>jetstream</c>, in the file of nats-server.</summary>
+    public string MoreJetStream { get; init; } = "";
 
     /// <summary>More settings in <c>streaming</c>.</summary>
     public string MoreStreaming { get; init; } = "";
@@ -78,7 +85,7 @@ public sealed record NodeSettings
               {{MoreCluster}}
             }
             """;
-        return HasNatsFile ? $"server_name: {Name}\n{common}\njetstream {{ store_dir: {Data} }}" : $$"""
+        return HasNatsFile ? $"server_name: {Name}\n{common}\njetstream {{ store_dir: {Data}\n{MoreJetStream} }}" : $$"""
             {{common}}
             streaming {
               id: {{ClusterId}}

@@ -67,6 +67,13 @@ public sealed class ServerCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Writes the file of one node as it is to be once all nodes have a change.</summary>
+    public void Configure(ClusterNode node, Func<NodeSettings, NodeSettings> change)
+    {
+        NodeSettings[] changed = [.. _settings.Select(change)];
+        File.WriteAllText(node.ConfigurationFile, changed[_nodes.IndexOf(node)].ConfigurationFor(changed));
+    }
+
     /// <summary>Starts one more node, which joins those that there are.</summary>
     public async Task<ClusterNode> JoinAsync(string name)
     {

@@ -25,16 +25,27 @@ public sealed partial class OperationsPageTests
 
     [Fact]
     [Trait("Stage", "long")]
-    public async Task Commands_WorkInTheOrderOfThePages()
+    public Task Commands_WorkInTheOrderOfThePages() => RunAsync("page", Pages);
+
+    [Theory]
+    [InlineData("zones")]
+    [InlineData("add-tls")]
+    [InlineData("change-key")]
+    [InlineData("hourly-backups")]
+    [InlineData("remote")]
+    [Trait("Stage", "long")]
+    public Task Commands_WorkOnTheClusterAsItFirstStarts(string page) => RunAsync(page, ["start/install", "start/three-servers", $"operate/{page}"]);
+
+    private static async Task RunAsync(string name, string[] names)
     {
-        (var network, var reason) = await NetworkNamespace.TryCreateAsync("page");
+        (var network, var reason) = await NetworkNamespace.TryCreateAsync(name);
         Assert.SkipWhen(network is null, reason);
         Assert.SkipUnless(PostgresServer.IsInstalled && Programs.Have("openssl"), "PostgreSQL or openssl is not installed.");
         await using var space = network;
-        await using var database = await PostgresServer.StartAsync(port: 5432, network.Wrapper);
+        await using var database = names.Contains("operate/postgresql") ? await PostgresServer.StartAsync(port: 5432, network.Wrapper) : null;
         using var home = new TemporaryDirectory();
 
-        var pages = await Task.WhenAll(Pages.Select(static name => File.ReadAllTextAsync(Page(name), TestContext.Current.CancellationToken)));
+        var pages = await Task.WhenAll(names.Select(static page => File.ReadAllTextAsync(Page(page), TestContext.Current.CancellationToken)));
         var commands = pages.SelectMany(static page => Commands().Matches(page)).Select(static match => match.Groups["text"].Value).Append("stop a b c\n");
         var script = home.File("page.sh");
         await File.WriteAllTextAsync(script, Beginning + string.Concat(commands), TestContext.Current.CancellationToken);

@@ -38,6 +38,40 @@ public sealed class InventoryTests
         await ForEachUserAsync(restored, static inventory => inventory.GoOnAsync());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Stage", "long")]
+    public async Task Second_generation_has_one_of_each_thing_as_it_was(bool isRunning)
+    {
+        using var directory = new TemporaryDirectory();
+        var (configuration, place) = (directory.File("server.conf"), directory.File("backups"));
+        await File.WriteAllTextAsync(configuration, Configuration, TestContext.Current.CancellationToken);
+        string before;
+        await using (var server = await StartAsync(directory, "lost"))
+        {
+            await ForEachUserAsync(server, inventory => inventory.MakeAsync(hasPending: !isRunning));
+            before = await DescribeAsync(server);
+            await server.AdministerAsync($"backup --to {place}");
+            await server.AdministerAsync($"backup --to {place} --keep 1");
+        }
+
+        if (!isRunning)
+        {
+            await Programs.RunAsync([ServerProgram.Path, "restore", "--from", place, "-dir", directory.File("restored"), "-c", configuration]);
+        }
+
+        await using var restored = await StartAsync(directory, "restored");
+        if (isRunning)
+        {
+            await restored.AdministerAsync($"restore --from {place} --account EAST");
+            await restored.AdministerAsync($"restore --from {place} --skip-existing");
+        }
+
+        Assert.Equal(before, await DescribeAsync(restored));
+        await ForEachUserAsync(restored, static inventory => inventory.GoOnAsync());
+    }
+
     [Fact]
     public async Task Restored_durable_by_wildcard_gets_the_channels_that_were_created_while_it_was_away()
     {

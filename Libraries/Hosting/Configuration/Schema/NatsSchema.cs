@@ -124,7 +124,7 @@ internal static class NatsSchema
         Log<bool>("logtime_utc", Option.Boolean, (l, value) => l with { LogTimeUtc = value })
             .Means("Log times in UTC instead of local time.", "false").Reloads("Logging.LogTimeUtc"),
         Option.Checked<ServerOptions>("log_format", OptionType.String, SetLogFormat)
-            .Means("`json` writes [one object a line](../operate/monitoring.md#the-log-as-json).", "text").Reloads("Logging.IsJson", "log_format json"),
+            .Means("`json` writes [one object a line](../operate/process.md#the-log-as-json).", "text").Reloads("Logging.IsJson", "log_format json"),
         Log<string>("logfile", Option.String, (l, value) => l with { LogFile = value.Length == 0 ? null : value }).Or("log_file")
             .Means("File that the log is appended to. Default: standard error.").Reloads("Logging.LogFile", "log_file"),
         Log<long>("logfile_size_limit", Option.Integer, (l, value) => l with { LogFileSizeLimit = value }).Or("log_size_limit").Within(0, long.MaxValue)

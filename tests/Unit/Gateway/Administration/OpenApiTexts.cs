@@ -13,6 +13,9 @@ internal static class OpenApiTexts
     private static readonly QueryParameter Search = new("search", "A part of a name in any case, or a pattern with * and >.");
     private static readonly QueryParameter Protocol = new("protocol", "With stan, the channels and subscriptions of NATS Streaming.", "jetstream stan");
     private static readonly QueryParameter Only = new("only", "Leaves out streams, or channels without subscriptions.", "stan subscribed");
+    private static readonly QueryParameter Saved = new("channel", "As the list names it.", IsRequired: true);
+    private static readonly QueryParameter Group = new("group", "As the list names it.", Type: typeof(long), IsRequired: true);
+    private static readonly QueryParameter Account = new("account", "Only what belongs to this account.");
 
     public static IReadOnlyDictionary<int, (string Name, string Text)> Errors { get; } = new Dictionary<int, (string, string)>
     {
@@ -37,15 +40,23 @@ internal static class OpenApiTexts
         ["/bayou/cluster/transfer"] = new("Have another node lead a group"),
         ["/bayou/cluster/drain"] = new("Have a node lead nothing until it is added again"),
         ["/bayou/cluster/add"] = new("Have a node take part in full"),
+        ["/bayou/keys"] = new("Read all messages, and count them by their encryption keys"),
+        ["/bayou/backup/list"] = new("What a generation of backups is to save", new QueryParameter("channel", "A channel, a stream, or a pattern.")),
+        ["/bayou/backup/state"] = new("The state of one channel, for a generation of backups", Saved, Group),
+        ["/bayou/backup/messages"] = new(
+            "Some messages as they are stored, for a generation of backups", Saved, Group, new("first", Type: typeof(long)), new("last", Type: typeof(long))),
+        ["/bayou/backup/saved"] = new("Note that a backup of everything is saved"),
+        ["/bayou/restore"] = new("Restore the next bytes of the backup of one stream"),
         ["/bayou/cluster/balance"] = new("Spread replicas over the zones and evenly over the nodes"),
         ["/bayou/cluster/remove"] = new("Move everything that a node has to others, then take it out"),
-        ["/bayou/channels"] = new("The channels", new("channel", "A channel, or a pattern with * and >."), Only, Offset, Limit),
+        ["/bayou/channels"] = new("The channels", new("channel", "A channel, or a pattern with * and >."), Account, Only, Offset, Limit),
         ["/bayou/subscriptions"] = new(
             "The subscriptions, queue groups and durables",
             new("channel", "A channel, or a pattern with * and >."),
             new("state", "Only those of this state.", Values: "active offline stalled"),
             new("client", "Only those that this client receives from, or did last."),
             new("durable", "Only durables.", Type: typeof(bool)),
+            Account,
             Only,
             Offset,
             Limit),
@@ -99,9 +110,10 @@ internal static class OpenApiTexts
             new("store", IsRequired: true),
             new("name", IsRequired: true))
         { Remark = "The answer is cut off if the content is not as it was stored." },
-        ["/bayou/summary"] = new("Totals of all streams and channels"),
+        ["/bayou/summary"] = new("Totals of all streams and channels", Account),
         ["/bayou/streams"] = new(
             "The streams",
+            Account,
             Protocol,
             Search,
             new("sort", Values: "name subjects messages bytes rate replicas leader consumers stalled max_lag pending"),
@@ -118,6 +130,7 @@ internal static class OpenApiTexts
         ["/bayou/streams/delete"] = new("Delete a stream with its messages and consumers"),
         ["/bayou/consumers"] = new(
             "The consumers",
+            Account,
             Protocol,
             new("stream", "Only those of this stream."),
             Search,
@@ -146,6 +159,7 @@ internal static class OpenApiTexts
         ["/bayou/messages/resend"] = new("Publish messages again, each time it is asked; dead letters go to where they came from"),
         ["/bayou/clients"] = new(
             "The clients of all servers and gateways",
+            Account,
             Search,
             new("sort", Values: "name user account lang server address uptime_seconds pending_bytes subscriptions in_msgs out_msgs"),
             Order,

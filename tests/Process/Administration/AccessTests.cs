@@ -1,0 +1,127 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Administration;
+
+/// <summary>What each kind of user may do through the client port and the dashboard, and what the log then says.</summary>
+public sealed class AccessTests(TestCertificates certificates) : IClassFixture<TestCertificates>
+{
+    private const string Users = """
+        jetstream: enabled
+        system_account: SYS
+        accounts {
+          SYS { users: [ { user: admin, password: admin } ] }
+          EAST {
+            jetstream: enabled
+            users: [
+              { user: east, password: east }
+              { user: reader, password: reader, permissions { publish { deny: [ "$JS.API.STREAM.PURGE.>", "$JS.API.STREAM.MSG.GET.>" ] } } }
+            ]
+          }
+          WEST { jetstream: enabled, users: [ { user: west, password: west } ] }
+        }
+        """;
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Users_of_the_client_port_have_their_own_rights()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartAsync(directory, Users);
+        await using var east = await NatsConnection.ConnectAsync(server.Port, user: "east");
+        await using var west = await NatsConnection.ConnectAsync(server.Port, user: "west");
+        await using var reader = await NatsConnection.ConnectAsync(server.Port, user: "reader");
+        await using var admin = await NatsConnection.ConnectAsync(server.Port, user: "admin");
+        await AskAsync(east, "streams.create", """{"stream":"ORDERS"}""", 200);
+        await east.RequestAsync("ORDERS", new byte[600_000]);
+
+        foreach (var list in (string[])["streams", "channels", "consumers", "clients"])
+        {
+            Assert.DoesNotContain("EAST", await AskAsync(west, list, "?Account=EAST&account=EAST", 200), StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain("ORDERS", await AskAsync(west, "channels.publish", """{"channel":"ORDER","text":""}""", 404), StringComparison.Ordinal);
+        await AskAsync(west, "stream", "stream=ORDERS", 404);
+        await AskAsync(west, "messages", "STREAM=EAST/ORDERS", 403);
+        await AskAsync(west, "streams.purge", """{"stream":"EAST/ORDERS"}""", 403);
+        await AskAsync(west, "streams.purge", """{"stream":"X","stream":"EAST/ORDERS"}""", 400);
+        await AskAsync(east, "backup", "", 403);
+        await AskAsync(east, "cluster", "", 403);
+        await AskAsync(reader, "stream", "stream=ORDERS", 200);
+        await AskAsync(reader, "streams.purge", """{"stream":"ORDERS"}""", 403);
+        await AskAsync(reader, "messages", "channel=*ORDERS", 403);
+        await AskAsync(reader, "messages.resend", """{"stream":"ORDERS","sequences":[1]}""", 403);
+        Assert.Contains("EAST/ORDERS", await AskAsync(admin, "streams", "", 200), StringComparison.Ordinal);
+
+        Assert.Contains("messages: 1,", await RunAsync("admin", "backup", directory.File("backup")), StringComparison.Ordinal);
+        Assert.Contains("loses 1 message", await RunAsync("east", "stream", "purge", "ORDERS"), StringComparison.Ordinal);
+        await server.WaitForLogAsync("User \"east\" of account EAST at 127.0.0.1 ran streams/purge: Stream EAST/ORDERS loses 1 message.");
+
+        Task<string> RunAsync(string user, params string[] command) =>
+            Programs.RunAsync(["env", $"NATS_URL=nats://{user}:{user}@127.0.0.1:{server.Port}", ServerProgram.Path, .. command]);
+    }
+
+    [Fact]
+    public async Task Dashboard_has_tls_and_a_viewer_and_changes_are_logged_as_json()
+    {
+        using var directory = new TemporaryDirectory();
+        var port = FreePort.Find();
+        await using var server = await StartAsync(directory, $$"""
+            {{Users}}
+            log_format: json
+            bayou {
+              dashboard: {{port}}
+              dashboard_tls { cert_file: '{{certificates.CertificateFile("node")}}', key_file: '{{certificates.KeyFile("node")}}' }
+              dashboard_viewer { user: viewer, password: viewer }
+            }
+            """);
+        using var handler = new SocketsHttpHandler();
+        handler.SslOptions.CertificateChainPolicy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            CustomTrustStore = { certificates.Authority },
+        };
+        using var http = new HttpClient(handler) { BaseAddress = new Uri($"https://127.0.0.1:{port}") };
+
+        Assert.Equal(HttpStatusCode.Unauthorized, await SendAsync("east", HttpMethod.Get, "/"));
+        Assert.Equal(HttpStatusCode.OK, await SendAsync("viewer", HttpMethod.Get, "/bayou/streams"));
+        Assert.Equal(HttpStatusCode.Forbidden, await SendAsync("viewer", HttpMethod.Post, "/bayou/streams/create"));
+        Assert.Equal(HttpStatusCode.Forbidden, await SendAsync("viewer", HttpMethod.Post, "/bayou/backup"));
+        Assert.Equal(HttpStatusCode.OK, await SendAsync("admin", HttpMethod.Post, "/bayou/streams/create"));
+
+        var line = JsonElement.Parse(await server.WaitForLogAsync("ran streams/create"));
+        Assert.Equal(("info", "User \"admin\" at 127.0.0.1"), (line.GetProperty("level").GetString(), line.GetProperty("fields").GetProperty("caller").GetString()));
+        Assert.All(server.Log.Split('\n', StringSplitOptions.RemoveEmptyEntries), static text => JsonElement.Parse(text).GetProperty("time").GetDateTimeOffset());
+        Assert.DoesNotMatch(@"(?i)\*S\b|channel|silo", server.Log);
+
+        async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
+        {
+            using var request = new HttpRequestMessage(method, path) { Content = method == HttpMethod.Get ? null : JsonContent.Create(new { stream = "EAST/S" }) };
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{user}")));
+            using var answer = await http.SendAsync(request, Cancellation);
+            return answer.StatusCode;
+        }
+    }
+
+    private static async Task<ServerProcess> StartAsync(TemporaryDirectory directory, string configuration)
+    {
+        await File.WriteAllTextAsync(directory.File("server.conf"), configuration, Cancellation);
+        return await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", directory.File("server.conf")] });
+    }
+
+    private static async Task<string> AskAsync(NatsConnection user, string page, string request, int status)
+    {
+        var answer = await user.RequestAsync($"$JS.API.BAYOU.{page}", Encoding.UTF8.GetBytes(request));
+        Assert.True(answer.Headers.Contains($"Bayou-Status: {status}", StringComparison.Ordinal), $"{page} {request}: {answer.Headers}{answer.Text}");
+        return answer.Text;
+    }
+}

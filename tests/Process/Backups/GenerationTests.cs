@@ -1,0 +1,127 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Net;
+using System.Security.Cryptography;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Backups;
+
+/// <summary><c>bayou backup --to</c>, and restores from its generations.</summary>
+public sealed class GenerationTests
+{
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Generations_share_their_pieces_and_a_damaged_one_is_refused_by_name()
+    {
+        using var directory = new TemporaryDirectory();
+        var place = directory.File("backups");
+        await using var server = await StartAsync(directory);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await PublishAsync(nats, 200);
+        var first = WrittenBy(await server.AdministerAsync($"backup --to {place}"));
+        await PublishAsync(nats, 2);
+        Assert.InRange(WrittenBy(await server.AdministerAsync($"backup --to {place}")), 100_000, first / 20);
+        using var http = new HttpClient();
+        Assert.Contains("\nbayou_backup_age_seconds", await http.GetStringAsync(new Uri(server.Monitoring, "/metrics"), Cancellation), StringComparison.Ordinal);
+
+        var oldest = Path.GetFileName(Directory.GetFiles(Path.Combine(place, "generations")).Min(StringComparer.Ordinal));
+        var restore = $"restore --from {place} --generation {oldest}";
+        Assert.Contains("The cluster has S, and nothing was changed", await server.AdministerAsync(restore, exitCode: 1), StringComparison.Ordinal);
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        var piece = Directory.GetFiles(Path.Combine(place, "pieces"), "*", SearchOption.AllDirectories).MaxBy(static path => new FileInfo(path).Length)!;
+        var bytes = await File.ReadAllBytesAsync(piece, Cancellation);
+        await File.WriteAllBytesAsync(piece, [.. bytes[..^1], (byte)~bytes[^1]], Cancellation);
+        Assert.Contains($"{Path.GetFileName(piece)} is damaged", await server.AdministerAsync(restore, exitCode: 1), StringComparison.Ordinal);
+        File.Delete(piece);
+        Assert.Contains($"{Path.GetFileName(piece)} is missing", await server.AdministerAsync($"backup --verify {place}", 1), StringComparison.Ordinal);
+        Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
+
+        await File.WriteAllBytesAsync(piece, bytes, Cancellation);
+        await server.AdministerAsync(restore);
+        Assert.Equal(200, await CountAsync(nats));
+
+        await nats.AskJetStreamAsync("STREAM.PURGE.S");
+        Assert.Contains("generations removed: 2", await server.AdministerAsync($"backup --to {place} --keep 1"), StringComparison.Ordinal);
+        Assert.False(File.Exists(piece));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Bucket_takes_generations_and_gives_them_back()
+    {
+        Assert.SkipUnless(Programs.Have("weed"), "SeaweedFS is not installed.");
+        using var directory = new TemporaryDirectory();
+        var (port, filer) = (FreePort.Find(), FreePort.Find());
+        string[] ports = ["master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port.grpc", "s3.port.grpc"];
+        using var s3 = Process.Start(new ProcessStartInfo("sh", [
+            "-c", "exec weed server \"$@\" >weed.log 2>&1", "sh", "-s3", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
+            "-master.volumeSizeLimitMB=64", "-s3.port.iceberg=0", $"-s3.port={port}", $"-filer.port={filer}",
+            .. ports.Select(static name => $"-{name}={FreePort.Find()}")])
+        { WorkingDirectory = directory.Path, Environment = { ["AWS_ACCESS_KEY_ID"] = "test", ["AWS_SECRET_ACCESS_KEY"] = "test" } })!;
+        try
+        {
+            await MakeBucketAsync(port, filer);
+            await using var server = await StartAsync(directory);
+            await using var nats = await NatsConnection.ConnectAsync(server.Port);
+            await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+            await PublishAsync(nats, 200);
+            var first = WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two"));
+            await PublishAsync(nats, 2);
+            Assert.InRange(WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two", "--keep", "1")), 100_000, first / 20);
+            Assert.Single((await RunAsync("backup", "--verify", "s3://backups/one/two")).Split('\n'), static line => line.Contains("good", StringComparison.Ordinal));
+            await nats.AskJetStreamAsync("STREAM.DELETE.S");
+            await RunAsync("restore", "--from", "s3://backups/one/two");
+            Assert.Equal(202, await CountAsync(nats));
+
+            Task<string> RunAsync(params string[] command) => Programs.RunAsync([
+                "env", $"AWS_ENDPOINT_URL=http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_REGION=us-east-1",
+                "AWS_EC2_METADATA_DISABLED=true", ServerProgram.Path, .. command, "-s", $"nats://127.0.0.1:{server.Port}"]);
+        }
+        finally
+        {
+            s3.Kill();
+            await s3.WaitForExitAsync(Cancellation);
+        }
+    }
+
+    /// <summary>Waits until S3 answers, if only with a refusal, and makes the bucket as a folder, which needs no signature.</summary>
+    private static async Task MakeBucketAsync(int port, int filer)
+    {
+        using var http = new HttpClient();
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
+        while (true)
+        {
+            try
+            {
+                using var refusal = await http.GetAsync(new Uri($"http://127.0.0.1:{port}/"), timeout.Token);
+                using var answer = await http.PostAsync(new Uri($"http://127.0.0.1:{filer}/buckets/backups/"), content: null, timeout.Token);
+                Assert.Equal(HttpStatusCode.Created, answer.StatusCode);
+                return;
+            }
+            catch (HttpRequestException)
+            {
+                await Task.Delay(200, timeout.Token);
+            }
+        }
+    }
+
+    private static Task<ServerProcess> StartAsync(TemporaryDirectory directory) =>
+        ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] });
+
+    private static long WrittenBy(string output) => long.Parse(output.Split("written: ")[1].Split(',')[0], CultureInfo.InvariantCulture);
+
+    private static async Task<int> CountAsync(NatsConnection nats) =>
+        (await nats.AskJetStreamAsync("STREAM.INFO.S")).GetProperty("state").GetProperty("messages").GetInt32();
+
+    private static async Task PublishAsync(NatsConnection nats, int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            await nats.RequestAsync("S", RandomNumberGenerator.GetBytes(50_000));
+        }
+    }
+}
