@@ -1,6 +1,6 @@
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>What a backup reads from a cluster, step by step, so that a caller can leave out what it has already.</summary>
+/// <summary>A cluster as a backup reads it, step by step, so that a caller can leave out what it has already.</summary>
 public interface IBackupSource
 {
     /// <summary>The channels and streams that match a pattern, in the order in which to save them.</summary>

@@ -41,7 +41,7 @@ internal sealed record LinkGreeting(PeerLane Lane, string ClusterId, string Name
         await stream.ReadExactlyAsync(start, cancellation);
         if (BinaryPrimitives.ReadUInt32LittleEndian(start) != Magic || start[4] != FormatVersion || start[5] > (byte)PeerLane.Requests)
         {
-            throw new InvalidDataException("The caller does not greet as a silo does.");
+            throw new InvalidDataException("The caller does not greet as a server does.");
         }
 
         var cluster = await ReadTextAsync(stream, cancellation);

@@ -19,6 +19,9 @@ public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, boo
 
     public PayloadCipher? Cipher => cipher;
 
+    /// <inheritdoc cref="PayloadCipher.Settled"/>
+    public Task Settled => cipher?.Settled ?? Task.CompletedTask;
+
     /// <summary>For NATS Streaming, whose messages have no headers of their publishers.</summary>
     public static RecordEncryption OfPayloads(PayloadCipher? cipher) => new(cipher, static _ => false);
 

@@ -531,7 +531,7 @@ public sealed partial class SiloStore : ISiloStore
         if (IdentityFile.Read(_disk, _log) is null
             && _disk.List("").Any(name => name is JournalLayout.FolderName or SegmentKey.RootFolder or "CHECKPOINT.a" or "CHECKPOINT.b"))
         {
-            throw new StorageCorruptException("IDENT.a", 0, "neither copy of the silo's identity can be read, and there is data");
+            throw new StorageCorruptException("IDENT.a", 0, "neither copy of the server's identity can be read, and there is data");
         }
 
 #pragma warning disable RS0030 // The default of an option.

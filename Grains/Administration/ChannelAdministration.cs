@@ -123,7 +123,9 @@ public sealed partial class ChannelAdministration(
         }
 
         var result = await publisher.PublishAsync(channel, subject: "", headers: default, payload);
-        return result.Error is { } error ? ChannelAnswers.NotPublished(channel, error) : ChannelAnswers.Published(channel, result.FirstSequence);
+        return (result.Error ?? (result.Verdicts is [_, ..] ? "its settings refuse the message" : null)) is { } error
+            ? ChannelAnswers.NotPublished(channel, error)
+            : ChannelAnswers.Published(channel, result.FirstSequence);
     });
 
     public Task<AdminResult> DeleteMessageAsync(string channel, ulong sequence, bool dryRun) => DecideAsync(channel, async () =>

@@ -19,7 +19,7 @@ public sealed partial class ClusterAdministration
             await silos.GatherTagsAsync();
         }
 
-        var absent = known.Metadata.Silos.Present.Where(silo => !known.IsAlive(silo)).ToList();
+        var absent = known.Metadata.Silos.Present.Where(silo => !known.IsAlive(silo) || known.Metadata.Silos.All[silo].IsDrained).ToList();
         var command = new MetadataCommand { Balance = new Balance { Absent = { absent.Select(static silo => silo.Value) } }, ZoneTag = host.ZoneTag };
         var after = known.Metadata.Preview(command, out var _);
         var moves = PlacementDifference.Between(known.Metadata, after);
@@ -31,7 +31,7 @@ public sealed partial class ClusterAdministration
 
         var zones = after.ZonesBy(host.ZoneTag);
         var exposed = after.Channels.Values.Count(placement => placement.Replicas.Count > 1 && zones.FindFatal(placement.Replicas).Any());
-        List<string> warnings = [.. absent.Select(silo => $"{known.NameOf(silo)} is down. What has a replica there is not moved.")];
+        List<string> warnings = [.. absent.Select(silo => $"{known.NameOf(silo)} is down or drained. What has a replica there is not moved.")];
         if (exposed > 0)
         {
             warnings.Add($"Streams with several replicas that still depend on one zone: {exposed}. Only three zones and three replicas prevent that.");

@@ -116,6 +116,7 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
         Stream = StreamName,
         Group = Placement.Group.Value,
         Creation = Creation?.ToByteString() ?? ByteString.Empty,
+        IsUnfinished = Placement.Stream is { IsBeingRestored: true },
         KeepsIds = Placement.Stream is { DuplicateWindow.Ticks: > 0 },
     };
 }

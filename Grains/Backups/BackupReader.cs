@@ -14,6 +14,7 @@ public sealed class BackupReader
     private long _offset;
     private int _channels;
     private long _messages;
+    private bool _hasChannels;
 
     /// <summary>Reads the head. Everything that is read is written to <paramref name="copy"/>, too, if there is one.</summary>
     public BackupReader(Stream source, Stream? copy = null)
@@ -36,7 +37,7 @@ public sealed class BackupReader
     internal IEnumerable<string> WildcardDurables => _head.WildcardDurables;
 
     /// <summary>Summary of the parts that were read so far.</summary>
-    internal BackupSummary Summary => new(_channels, _messages, _offset);
+    internal BackupSummary Summary => new(_channels, _messages, _offset) { Noun = _hasChannels ? "Channels" : "Streams" };
 
     /// <summary>Reads the rest.</summary>
     public BackupSummary ReadToEnd()
@@ -63,6 +64,7 @@ public sealed class BackupReader
             throw new IOException($"The backup is damaged between {_offset - bytes} and {_offset}.");
         }
 
+        _hasChannels |= part == BackupPart.Channel;
         if (part == BackupPart.State)
         {
             _channels++;
@@ -87,4 +89,8 @@ public sealed class BackupReader
 /// <param name="Channels">Number of channels.</param>
 /// <param name="Messages">Number of messages in all channels.</param>
 /// <param name="Bytes">Length of the backup.</param>
-public readonly record struct BackupSummary(int Channels, long Messages, long Bytes);
+public readonly record struct BackupSummary(int Channels, long Messages, long Bytes)
+{
+    /// <summary>The user's word for the channels: "Streams", unless NATS Streaming has made any.</summary>
+    public string? Noun { get; init; }
+}

@@ -45,6 +45,11 @@ public sealed class BackupRepository(IBackupFolder folder)
         await using var writing = await folder.LockAsync();
         var names = await ListAsync();
         var former = names.Length == 0 ? null : await TryOpenAsync(names[^1], warn);
+        if (former is not null && former.Content.Pattern != pattern)
+        {
+            throw new IOException($"This place has backups of \"{former.Content.Pattern}\", which those of \"{pattern}\" would push out. Name another place.");
+        }
+
         var writer = new GenerationWriter(folder, source, await folder.ListAsync(Pieces));
         var generation = await writer.WriteAsync(pattern, former?.Content);
 

@@ -26,11 +26,15 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
     public async Task<Generation> WriteAsync(string pattern, Generation? former)
     {
         var listed = Generation.Parser.ParseFrom((await source.ListAsync(pattern)).Span);
+        if (listed.Channels.Count == 0 && (pattern != ChannelPattern.All || former is { Channels.Count: > 0 }))
+        {
+            throw new IOException("There is nothing to save, and an empty generation would push a good one out.");
+        }
 
         // A group's number stands for one channel within its cluster only.
         var known = (former?.Head.Cluster == listed.Head.Cluster ? former.Channels : []).ToDictionary(static channel => (channel.Name, channel.Group));
-        var generation = new Generation { Head = listed.Head };
-        foreach (var channel in listed.Channels)
+        var generation = new Generation { Head = listed.Head, Pattern = pattern };
+        foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
         {
             // A channel may be deleted before its turn comes.
             if (await source.CaptureAsync(channel.Name, channel.Group) is { IsEmpty: false } captured)

@@ -36,11 +36,18 @@ public sealed class SavedGeneration
     }
 
     /// <summary>Splits it into what a cluster lacks, and what it has by the same names.</summary>
+    /// <exception cref="IOException">The cluster has a part of one, from a restore that is not finished.</exception>
     public async Task<(SavedGeneration Missing, SavedGeneration Existing)> CompareAsync(IBackupSource cluster)
     {
-        var names = Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels
-            .Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
-        return (Where(channel => !names.Contains(channel.Stream)), Where(channel => names.Contains(channel.Stream)));
+        var present = Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels
+            .ToLookup(static channel => channel.Stream, StringComparer.Ordinal);
+        return Content.Channels.SelectMany(Rivals).FirstOrDefault(static rival => rival.IsUnfinished) is { } unfinished
+            ? throw new IOException($"An earlier restore of {unfinished.Stream} is not finished. If it has broken off, delete the stream.")
+            : (Where(channel => !Rivals(channel).Any()), Where(channel => Rivals(channel).Any()));
+
+        // Two channels of NATS Streaming, such as a.b and a_b, may have one name as streams.
+        IEnumerable<SavedChannel> Rivals(SavedChannel saved) =>
+            present[saved.Stream].Where(other => other.Name == saved.Name || !other.Creation.IsEmpty || !saved.Creation.IsEmpty);
     }
 
     /// <summary>Each stream on its own; origins come before the streams that copy them.</summary>

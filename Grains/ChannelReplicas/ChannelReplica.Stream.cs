@@ -99,13 +99,13 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader: holds a proposal back until enough of the stream is read. False if enough is read, or the channel is not a stream.</summary>
     internal bool Holds(Proposal proposal)
     {
-        if (!IsReading)
+        if (!IsReading && !(AwaitsGap && proposal is PublishProposal))
         {
             return false;
         }
 
         // No publish overtakes one that waits.
-        if (proposal is PublishProposal publish && !_holdsPublish && !(_mayLackUnsynced && MayLackUnsynced))
+        if (proposal is PublishProposal publish && !_holdsPublish && !AwaitsGap)
         {
             if (_tail is { IsMirror: false, Early: { } early } && early.CanAdmit(publish.Header))
             {
@@ -239,6 +239,7 @@ public sealed partial class ChannelReplica
         {
             // Answers to publishers and consumers also depend on the settings, so they wait for the settings as they wait for the stream to be read.
             await _services.SettingsKnown.Task;
+            await Encryption.Settled;
             var hasIds = false;
             while (_tail == tail)
             {

@@ -23,8 +23,11 @@ public sealed partial class ChannelReplica
     /// <summary>Whether a power cut may have taken the newest messages. Any thread.</summary>
     internal bool MayLackUnsynced => _asksForSpeed && _replica.IsAloneHere && _stream is { Mirror: null, IsSealed: false };
 
+    /// <summary>Whether publishes have to wait until the gap is proposed, also those that were queued before it.</summary>
+    private bool AwaitsGap => _mayLackUnsynced && MayLackUnsynced;
+
     /// <summary>
-    /// Only the batches of clients' connections skip the sync. Copies and dead letters have no producer, and are removed elsewhere once they are stored here.
+    /// Only batches with a producer skip the sync. Copies and the dead letters of consumers have none: they are removed elsewhere once they are stored here.
     /// </summary>
     internal int? UnsyncedMessagesOf(in RecordBatch batch) => MaySkipSync && batch.ProducerId != 0 ? batch.Count : null;
 
@@ -40,13 +43,21 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader of a stream that has just been read, before anything else is proposed.</summary>
     private void LeaveOutUnsynced(LeaderTail tail)
     {
-        if (_mayLackUnsynced && MayLackUnsynced)
+        if (!AwaitsGap)
         {
-            var gap = new RemovalProposal(_replica, this, static _ => 0, tail.NextSequence + SiloStore.MaxUnsyncedMessages);
-            _replica.Admit(gap);
-            _leavingOut = gap.Applied;
+            _mayLackUnsynced = false;
+            return;
         }
 
-        _mayLackUnsynced = false;
+        var gap = new RemovalProposal(_replica, this, _ => EndWait(), tail.NextSequence + SiloStore.MaxUnsyncedMessages);
+        _replica.Admit(gap);
+        _leavingOut = gap.Applied;
+
+        ulong EndWait()
+        {
+            _mayLackUnsynced = false;
+            _replica.Post(new WorkerAction(AdmitHeld));
+            return 0;
+        }
     }
 }

@@ -20,6 +20,8 @@ public sealed partial class ChannelReplica : IChannelView
 
     Task IChannelView.ProposeAsync(ChannelCommand command) => ProposeAsync(command);
 
+    Task IChannelView.SyncAsync() => MaySkipSync ? _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty) : Task.CompletedTask;
+
     IDisposable IChannelView.ListenForRemovals(Action<SequenceRange> onRemoved) => LazyInitializer.EnsureInitialized(ref _removals).Add(onRemoved);
 
     bool IChannelView.IsDeleted(ulong sequence) => IsDeleted(sequence);

@@ -187,7 +187,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
         if (!IsLeading)
         {
-            throw new ReplicaUnavailableException("Another silo leads the channel.")
+            throw new ReplicaUnavailableException("Another server is the leader.")
             {
                 Reason = ReplicaUnavailability.NotLeader,
                 Leader = LeaderName,

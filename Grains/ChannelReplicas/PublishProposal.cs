@@ -47,7 +47,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     {
         if (channel.Refuse(this) is { } reason)
         {
-            Fail(new ReplicaUnavailableException($"The channel takes no messages of clients: {reason}.") { Reason = reason });
+            Fail(new ReplicaUnavailableException($"The {channel.Name.Described} takes no messages of clients: {reason}.") { Reason = reason });
             return false;
         }
 

@@ -149,7 +149,7 @@ public sealed class ChannelStateMachine
         if (batch.BaseSequence != LastSequence + 1)
         {
             throw new InvalidOperationException(
-                $"A batch of channel {Name} begins at {batch.BaseSequence}, but the last message is {LastSequence}.");
+                $"A batch of {new ChannelName(Name).Described} begins at {batch.BaseSequence}, but the last message is {LastSequence}.");
         }
 
         // What can fail comes before any change: a replica that stops at this batch saves the state, and applies the batch again after its next start.
@@ -255,7 +255,7 @@ public sealed class ChannelStateMachine
                 EndMirror(command.EndMirror.Durables);
                 break;
             default:
-                throw new InvalidOperationException($"The log of channel {Name} holds a command unknown here: {command.CommandCase}.");
+                throw new InvalidOperationException($"The log of {new ChannelName(Name).Described} holds a command unknown here: {command.CommandCase}.");
         }
 
         return true;
@@ -357,7 +357,7 @@ public sealed class ChannelStateMachine
         if (batch.BatchNumber <= producer.LastNumber)
         {
             throw new InvalidOperationException(
-                $"Batch {batch.BatchNumber} of a gateway would be stored twice in channel {Name}: {producer.LastNumber} is there.");
+                $"Batch {batch.BatchNumber} of a gateway would be stored twice in {new ChannelName(Name).Described}: {producer.LastNumber} is there.");
         }
 
         producer.Add(batch.BatchNumber, batch.BaseSequence, batch.Timestamp, batch.Verdicts);
@@ -431,7 +431,7 @@ public sealed class ChannelStateMachine
         if (trim.FirstSequence > LastSequence + 1 || trim.Bytes > Bytes)
         {
             throw new InvalidOperationException(
-                $"A trim of channel {Name} to {trim.FirstSequence} goes beyond what it holds, {FirstSequence} to {LastSequence}.");
+                $"A trim of {new ChannelName(Name).Described} to {trim.FirstSequence} goes beyond what it holds, {FirstSequence} to {LastSequence}.");
         }
 
         Bytes -= trim.Bytes;

@@ -35,6 +35,9 @@ internal interface IChannelView
 
     Task ProposeAsync(ChannelCommand command);
 
+    /// <summary>Completes when all that was proposed is on the disk, also in a stream that asks for speed.</summary>
+    Task SyncAsync();
+
     IDisposable Listen(Action onNews);
 
     /// <summary>Reports each run of messages that is removed from the middle of the channel, on its worker, until the result is disposed.</summary>

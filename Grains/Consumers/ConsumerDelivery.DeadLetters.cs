@@ -57,7 +57,14 @@ internal sealed partial class ConsumerDelivery
             Pump();
         }
 
-        return await Progress!.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
+        if (!await Progress!.ReportAsync())
+        {
+            throw ProposalQueue.NotLeader(leader: null);
+        }
+
+        // The letter is deleted next, and without it a key that is blocked again after a power cut would stay so.
+        await Channel.SyncAsync();
+        return true;
     });
 
     private async Task<bool> ReviveAfterAsync(Task previous, ulong sequence, long timestamp)

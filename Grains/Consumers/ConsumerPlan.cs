@@ -212,7 +212,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         return false;
     }
 
-    /// <summary>Has the log show that a message was delivered, if it is still pending at the next <see cref="CatchUp"/>. Most are acknowledged by then.</summary>
+    /// <summary>Has the log show that a message was delivered, if it is still pending at the next <see cref="CatchUp"/>. Most are acked by then.</summary>
     public void NoteSentLater(ulong sequence) => _unnoted.Add(sequence);
 
     public void CatchUp()

@@ -43,6 +43,7 @@ public sealed partial class StreamFeeds(
         host.ChannelLed += OnLed;
         try
         {
+            await host.Registry.Encryption.Settled.WaitAsync(end.Token);
             while (true)
             {
                 await Task.Delay(ShortestPause, time, end.Token);

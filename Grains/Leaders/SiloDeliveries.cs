@@ -135,7 +135,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
         return channel is { IsLeading: true } && _channels.TryGetValue(group, out var led)
             ? led
             : channel is { Replica.IsGroupStopped: true } ? throw ReplicaUnavailableException.Stopped()
-            : throw new ReplicaUnavailableException("Another silo leads the channel.")
+            : throw new ReplicaUnavailableException("Another server is the leader.")
             {
                 Reason = ReplicaUnavailability.NotLeader,
                 Leader = host.Registry.LeaderCandidates(host.Registry.PlacementOf(group)).FirstOrDefault(),

@@ -34,7 +34,9 @@ internal sealed class Zones(string prefix, Func<SiloNumber, IReadOnlyList<string
         var (chosen, rest) = (taken?.ToList() ?? [], preferred.ToList());
         while (chosen.Count < count && rest.Count > 0)
         {
-            var next = rest.MinBy(silo => CountNeighbours(silo, chosen.Select(static other => new ReplicaId(other).Value)));
+            // A silo without a zone comes last even as the first one, since no other could stand beside it.
+            var next = rest.MinBy(silo =>
+                (CountNeighbours(silo, chosen.Select(static other => new ReplicaId(other).Value)), AreUsed && count > 1 && Of(silo) is null));
             rest.Remove(next);
             chosen.Add(next);
         }

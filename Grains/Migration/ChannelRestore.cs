@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Grains.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
@@ -31,10 +32,14 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     private StreamSettings? _wanted;
     private ChannelStateMachine? _state;
     private ILookup<ulong, NextFiring>? _firings;
-    private bool _isMade;
+
+    /// <summary>The group that this restore has made. Its name may pass to another stream meanwhile.</summary>
+    private GroupId? _group;
     private ulong _last;
 
     private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
+
+    private ChannelName Name => new(_wanted!.Channel);
 
     /// <summary>Takes the next part; returns a sentence about the result after the last one, and null before.</summary>
     public async Task<string?> AddAsync(BackupPart part, ReadOnlyMemory<byte> body)
@@ -58,14 +63,23 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
                 return null;
             case BackupPart.End when _state is not null:
                 await FinishAsync(_wanted!, _state);
-                return $"Restored {new ChannelName(_wanted!.Channel).Described}. Messages: {_state.MessageCount}";
+                return $"Restored {Name.Described}. Messages: {_state.MessageCount}";
             default:
                 throw new InvalidDataException($"The backup has a part in the wrong place: {part}.");
         }
     }
 
-    /// <summary>Deletes what an unfinished restore has made.</summary>
-    public Task UndoAsync() => _isMade ? LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(_wanted!.Name)) : Task.CompletedTask;
+    /// <summary>Deletes what an unfinished restore has made, and returns its name; null if there is nothing.</summary>
+    public async Task<string?> UndoAsync()
+    {
+        if (_group is not { } group || await host.Metadata.FindChannelAsync(Name.Value) != group)
+        {
+            return null;
+        }
+
+        await ChannelDeletion.DeleteAsync(host, grains, Name, group);
+        return Name.Described;
+    }
 
     private static string ReasonOf(StreamChange change) => change.Outcome switch
     {
@@ -93,10 +107,28 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     private async Task CreateAsync(StreamSettings wanted, ChannelStateMachine state)
     {
         _firings = state.Schedules.ToRecords().Select(static firing => new NextFiring(firing.Sequence, firing.Next)).ToLookup(static next => next.Sequence);
-        Require(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(wanted.ForRestore())));
+        if (wanted.IsCapturing)
+        {
+            Require(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(wanted.ForRestore())));
+            _group = await host.Metadata.FindChannelAsync(Name.Value);
+            return;
+        }
 
-        // A channel that has no restored messages yet is not this restore's alone: clients may have published to it meanwhile.
-        _isMade = wanted.IsCapturing;
+        if (await host.Metadata.FindChannelAsync(Name.Value) is not null || await host.CreateChannelAsync(Name) is { Error: not null })
+        {
+            throw new InvalidDataException($"Channel {Name} exists, or cannot be created.");
+        }
+
+        // Until its leader closes it to publishers, the channel is not this restore's alone, and must not be deleted.
+        try
+        {
+            await LeaderCalls.RetryAsync(time, () => grains.GetStream(Name.Value).RestoreAsync([]));
+            _group = await host.Metadata.FindChannelAsync(Name.Value);
+        }
+        catch (LeaderMovedException exception)
+        {
+            throw new InvalidDataException($"Channel {Name} has no leader, or a client has published to it. Stop its publishers, and delete it.", exception);
+        }
     }
 
     private IEnumerable<StoredMessage> Read(ReadOnlyMemory<byte> batches)
@@ -142,7 +174,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
             {
                 NextFiring[] schedules = [.. part.SelectMany(one => _firings![one.Sequence])];
                 await CallAsync(stream => stream.RestoreAsync([.. part], schedules));
-                (_isMade, _last, part, bytes) = (true, part[^1].Sequence, [], 0);
+                (_last, part, bytes) = (part[^1].Sequence, [], 0);
             }
 
             if (message is not null)
@@ -163,10 +195,11 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
 
         if (_standIns.AreUsed)
         {
-            await LeaderCalls.RetryAsync(time, () => grains.GetStream(wanted.Channel).PurgeAsync(new StreamPurge(_standIns.Subject)));
+            await CallAsync(stream => stream.PurgeAsync(new StreamPurge(_standIns.Subject)));
         }
 
-        SourceOffset[] sources = [.. state.Sources.Where(static logged => !RestoreMark.IsKey(logged.Key)).Select(static at => new SourceOffset(at.Key, at.Value))];
+        SourceOffset[] sources =
+            [.. state.Sources.Where(static logged => !RestoreMark.IsKey(logged.Key)).Select(static at => new SourceOffset(at.Key, at.Value))];
         if (wanted.IsCapturing && sources.Length > 0)
         {
             await CallAsync(stream => stream.RestoreSourcesAsync(sources));
@@ -182,6 +215,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
 
         if (wanted.IsCapturing)
         {
+            await RequireOwnAsync();
             Require(await LeaderCalls.RetryAsync(time, () => Streams.UpdateAsync(wanted)));
         }
     }
@@ -199,7 +233,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
                 StartDeliveries = consumer.AckFloorCount,
                 TakesOver = string.Empty,
             };
-            var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(wanted.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
+            var change = await CallAsync(stream => stream.PutConsumerAsync(settings, ConsumerIntent.Create));
             if (change is not { Outcome: ConsumerOutcome.Done })
             {
                 throw new InvalidDataException($"Consumer {settings.Name} of {wanted.Name} cannot be created: {change?.Outcome} {change?.Reason}");
@@ -207,14 +241,21 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         }
     }
 
-    private async Task CallAsync(Func<IStreamGrain, Task<bool?>> call)
+    private async Task<T> CallAsync<T>(Func<IStreamGrain, Task<T>> call)
     {
-        if (await LeaderCalls.RetryAsync(time, () => call(grains.GetStream(_wanted!.Channel))) is null)
+        await RequireOwnAsync();
+        return await LeaderCalls.RetryAsync(time, () => call(grains.GetStream(Name.Value))) ?? throw Deleted();
+    }
+
+    private async Task RequireOwnAsync()
+    {
+        if (await host.Metadata.FindChannelAsync(Name.Value) is not { } group || group != _group)
         {
-            _isMade = false;
-            throw new InvalidDataException($"{_wanted!.Name} was deleted while it was restored.");
+            throw Deleted();
         }
     }
+
+    private InvalidDataException Deleted() => new($"The {Name.Described} was deleted while it was restored.");
 
     private void Require(StreamChange change)
     {

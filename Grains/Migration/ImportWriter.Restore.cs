@@ -112,7 +112,8 @@ public sealed partial class ImportWriter
         log.TrimTo(machine.FirstSequence, kept: command.Stream is null ? 0UL : 1);
         if (log.LastSequence != machine.LastSequence)
         {
-            throw new IOException($"The backup has messages of channel {name} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
+            throw new IOException(
+                $"The backup has messages of {StreamChannels.Describe(name)} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
         }
 
         RemoveReceivers(machine);

@@ -124,7 +124,8 @@ public sealed partial class ImportWriter
         var created = _metadata.Apply(new MetadataCommand { CreateChannel = command });
         return created is { Error: null, StreamOutcome: StreamOutcome.Done }
             ? created.Group
-            : throw new SourceException($"Channel {command.Name} cannot be created: {created.Error ?? $"{created.StreamOutcome} {created.Stream}"}.");
+            : throw new SourceException(
+                $"The {StreamChannels.Describe(command.Name)} cannot be created: {created.Error ?? $"{created.StreamOutcome} {created.Stream}"}.");
     }
 
     private void Keep(GroupId group, ulong index, ChannelStateMachine machine)

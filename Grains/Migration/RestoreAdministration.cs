@@ -78,13 +78,19 @@ public sealed partial class RestoreAdministration(
     {
         try
         {
-            await upload.Restore.UndoAsync();
+            if (await upload.Restore.UndoAsync() is { } deleted)
+            {
+                LogUndone(deleted);
+            }
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
         {
             LogNotUndone(exception);
         }
     }
+
+    [LoggerMessage(2267, LogLevel.Warning, "A restore has broken off, and its unfinished {Stream} is deleted")]
+    private partial void LogUndone(string stream);
 
     [LoggerMessage(2266, LogLevel.Warning, "A restore has broken off, and its unfinished stream could not be deleted")]
     private partial void LogNotUndone(Exception exception);

@@ -36,7 +36,7 @@ public sealed class SurvivorStore
 
         if (recovered.Fault is not null || store.MayLackGroups)
         {
-            throw new IOException("The journal is damaged, so that it is not known which channels there are. Use a copy of the data directory, or a backup.");
+            throw new IOException("The journal is damaged, so that it is not known what the store holds. Use a copy of the data directory, or a backup.");
         }
 
         _unreadable = [.. _groups.Keys.Where(group => store.Verify(group).FaultCount > 0 || store.OpenLog(group).Faults.Count > 0)];

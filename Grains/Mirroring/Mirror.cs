@@ -49,6 +49,7 @@ public sealed partial class Mirror(
     {
         try
         {
+            await host.Registry.Encryption.Settled.WaitAsync(stoppingToken);
             while (true)
             {
                 await Task.Delay(Pause, time, stoppingToken);

@@ -20,7 +20,7 @@ public sealed class CurrentSilo : IGrainFactory
         set => _membership = value;
     }
 
-    private IGrainFactory Grains => _grains ?? throw new SiloUnavailableException("The silo of this server is not in its cluster now.");
+    private IGrainFactory Grains => _grains ?? throw new SiloUnavailableException("This server is not in its cluster now.");
 
     /// <summary>Notes that a silo has joined its cluster.</summary>
     public void Begin(IGrainFactory grains) => _grains = grains;

@@ -19,6 +19,6 @@ internal sealed class NamedSiloPlacementDirector(SiloDirectory silos) : IPlaceme
         var name = target.GrainIdentity.Key.ToString()!;
         return silos.Find(name) is { } silo && context.GetCompatibleSilos(target).Contains(silo)
             ? Task.FromResult(silo)
-            : throw new SiloUnavailableException($"Silo {name} is not active.");
+            : throw new SiloUnavailableException($"Server {name} is not active.");
     }
 }

@@ -23,7 +23,8 @@ public sealed partial class ReplicaHost
     {
         if (_store.Files is { MayLackUnsynced: true })
         {
-            await LeaveOutUnsyncedAsync();
+            // Each such stream holds its publishes back by itself, and one that cannot be read must not hold up the server.
+            _services.Scheduler.RunLong(LeaveOutUnsyncedAsync);
         }
 
         ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.LostCount > 0)];
@@ -48,18 +49,12 @@ public sealed partial class ReplicaHost
     private async Task LeaveOutUnsyncedAsync()
     {
         ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.MayLackUnsynced)];
-        var isDone = true;
-        foreach (var some in suspects.Chunk(MaxAtOnce))
-        {
-            isDone &= (await Task.WhenAll(some.Select(TryAsync))).All(static isLeftOut => isLeftOut);
-        }
-
         if (suspects.Length > 0)
         {
             LogUnsyncedLost(suspects.Length, SiloStore.MaxUnsyncedMessages);
         }
 
-        if (isDone)
+        if ((await Task.WhenAll(suspects.Select(TryAsync))).All(static isLeftOut => isLeftOut) && !_isDisposed)
         {
             _store.ConfirmLosses();
         }
@@ -73,7 +68,7 @@ public sealed partial class ReplicaHost
             }
             catch (ReplicaUnavailableException)
             {
-                // A stream that has stopped must not keep the server from starting. The next start tries again.
+                // The stream or the server has stopped, and the next start tries again.
                 return channel.IsEnded;
             }
         }

@@ -63,9 +63,12 @@ internal static class CommonServices
     /// <summary>Adds the services for NATS Streaming clients.</summary>
     public static IServiceCollection AddStan(this IServiceCollection services, ServerOptions options)
     {
+        var settled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         services.AddChannelAccess().AddNatsStreaming().AddSingleton<PeerKeys>()
-            .AddSingleton(provider => ActivatorUtilities.CreateInstance<EncryptionGuard>(provider, options));
-        return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
+            .AddSingleton(provider => ActivatorUtilities.CreateInstance<EncryptionGuard>(provider, options, settled));
+        var cipher = options.Streaming.CreateCipher();
+        cipher?.Settled = settled.Task;
+        return cipher is null ? services : services.AddSingleton(cipher);
     }
 
     /// <summary>Adds the services of JetStream and MQTT, if enabled. New clients wait up to <paramref name="timeout"/> for the streams to be known.</summary>

@@ -11,7 +11,8 @@ namespace Bayou.Hosting;
 /// that each can read what the others write.
 /// </summary>
 internal sealed partial class EncryptionGuard(
-    ServerOptions options, IGrainFactory grains, PeerKeys peers, TimeProvider time, ILogger<EncryptionGuard> logger, PayloadCipher? cipher = null) : IDisposable
+    ServerOptions options, TaskCompletionSource settled, IGrainFactory grains, PeerKeys peers, TimeProvider time, ILogger<EncryptionGuard> logger,
+    PayloadCipher? cipher = null) : IDisposable
 {
     private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1), time);
 
@@ -23,6 +24,7 @@ internal sealed partial class EncryptionGuard(
         // Released servers know the first question only, so the second is asked only where a key changes or has changed.
         if (!(cipher is not null && peers.AnyDiffers) && await Keys.AcceptsAsync(cipher?.Fingerprint ?? ReadOnlyMemory<byte>.Empty))
         {
+            settled.TrySetResult();
             return;
         }
 
@@ -42,6 +44,7 @@ internal sealed partial class EncryptionGuard(
         }
 
         cipher.Learn(ring.Former);
+        settled.TrySetResult();
     }
 
     public void Dispose() => _timer.Dispose();

@@ -13,7 +13,7 @@ internal sealed class ProgramPages
 
     private HashSet<string> _known = [];
 
-    /// <summary>Notes the mappings that there are now. Only those that have lasted until the next call are touched, so none that is still being loaded.</summary>
+    /// <summary>Notes the mappings that there are now. Only those that last until the next call are touched, so none that is being loaded.</summary>
     public void Look() => _known = OperatingSystem.IsLinux() ? ListUnchanged() : [];
 
     public unsafe void Release()

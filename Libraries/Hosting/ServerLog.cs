@@ -75,7 +75,7 @@ internal static partial class ServerLog
     [LoggerMessage(5031, LogLevel.Information, "Cluster reachable again: streaming clients are served")]
     public static partial void SilosFound(ILogger logger);
 
-    [LoggerMessage(5039, LogLevel.Warning, "Waiting for servers of cluster id {ClusterId} that have its channels: {Known}; {Trouble}")]
+    [LoggerMessage(5039, LogLevel.Warning, "Waiting for servers of cluster id {ClusterId} that have its data: {Known}; {Trouble}")]
     public static partial void WaitsForSilos(ILogger logger, string clusterId, string known, string trouble);
 
     [LoggerMessage(5032, LogLevel.Information, "Standby of group {Group} for the channels in {Location}")]

@@ -77,8 +77,8 @@ internal sealed class StreamingServer(
         }
 
         await replicas.ReadyAsync(cancellationToken);
-        await replicas.LeaveOutLostAsync(cancellationToken);
         await SiloRequests.InsistAsync(encryption.RequireKeyAsync, cancellationToken);
+        await replicas.LeaveOutLostAsync(cancellationToken);
         await SiloRequests.InsistAsync(gateway.RegisterAsync, cancellationToken);
         gateway.Adopt(await SiloRequests.InsistAsync(() => silo.Services.GetRequiredService<SessionDirectory>().ListAdoptedInboxesAsync(), cancellationToken));
         var (clients, subscriptions) = await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), cancellationToken);

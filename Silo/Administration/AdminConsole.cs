@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using Bayou.Silo.Commands;
+using NATS.Client.Core;
 
 namespace Bayou.Silo.Administration;
 
@@ -134,7 +135,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         }
     }
 
-    /// <summary>Runs a command of several requests, which may also read or write files. A failure with those is reported behind <paramref name="failure"/>.</summary>
+    /// <summary>Runs a command of several requests, which may use files. A failure with those is reported behind <paramref name="failure"/>.</summary>
     public async Task<int> RunAsync(ParseResult parse, string failure, Func<AdminClient, Task<int>> run)
     {
         using var client = Connect(parse);
@@ -161,7 +162,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
     private async Task<int> ReportUnavailableAsync(AdminClient client, HttpRequestException exception)
     {
-        var cause = exception.InnerException is JsonException ? exception : exception.GetBaseException();
+        var cause = exception.InnerException is JsonException or NatsNoRespondersException ? exception : exception.GetBaseException();
         await errors.WriteLineAsync($"{client.Address}: {cause.Message}");
         if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
         {

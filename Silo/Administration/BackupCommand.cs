@@ -34,8 +34,8 @@ internal sealed class BackupCommand(AdminConsole console)
         var command = console.Extend(new Command(Name, "Save channels and streams for \"bayou restore\"") { _file, _channel, _to, _keep, _list, _verify });
         command.Validators.Add(result =>
         {
-            if (((string?[])[result.GetValue(_file), result.GetValue(_to), result.GetValue(_list), result.GetValue(_verify)]).Count(static one => one is not null)
-                != 1)
+            string?[] places = [result.GetValue(_file), result.GetValue(_to), result.GetValue(_list), result.GetValue(_verify)];
+            if (places.Count(static place => place is not null) != 1)
             {
                 result.AddError("Name a file, or give one of --to, --list and --verify.");
             }
@@ -78,7 +78,7 @@ internal sealed class BackupCommand(AdminConsole console)
             }
 
             File.Move(unfinished, file, overwrite: true);
-            return (reader.TakenAt, $"Saved. Channels: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
+            return (reader.TakenAt, $"Saved. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
         }
         catch (IOException)
         {

@@ -97,15 +97,16 @@ internal sealed class ClientPortHandler : HttpMessageHandler
         _nats.ConnectionDisconnected += OnLostAsync;
         try
         {
-            var asking = _nats.RequestAsync<byte[], byte[]>(ClientRequests.Prefix + page, payload, replyOpts: Patient, cancellationToken: cancellation).AsTask();
+            var asking = _nats.RequestAsync<byte[], byte[]>(ClientRequests.Prefix + page, payload, replyOpts: Patient, cancellationToken: cancellation)
+                .AsTask();
             var first = await Task.WhenAny(asking, _refusal.Task, lost.Task);
             return first == asking ? await asking
                 : first == lost.Task ? throw new HttpRequestException("The connection broke before the answer came.")
                 : throw new HttpRequestException($"The server refused: {await _refusal.Task}", inner: null, HttpStatusCode.Forbidden);
         }
-        catch (NatsNoRespondersException)
+        catch (NatsNoRespondersException exception)
         {
-            throw new HttpRequestException("This address takes no such request. It may be a gateway, an older version, or another program than Bayou.");
+            throw new HttpRequestException("This address takes no such request. It may be a gateway, an older version, or not Bayou.", exception);
         }
         catch (NatsException exception)
         {

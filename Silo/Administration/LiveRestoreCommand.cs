@@ -22,7 +22,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
     };
     private readonly Option<bool> _skip = new("--skip-existing") { Description = "Leave out the streams that the cluster has, instead of refusing" };
 
-    /// <summary>Whether a command line names a running server. The other form takes a server's own flags, where <c>-s</c> stands alone for the syslog.</summary>
+    /// <summary>Whether a command line names a running server. The other form takes a server's own flags, where <c>-s</c> is the syslog.</summary>
     public static bool Handles(IReadOnlyList<string> args) => args is [Name, ..] && args.Index().Any(word =>
         word.Item.Split('=')[0] is "--server" or "--context" || (word.Item == "-s" && word.Index + 1 < args.Count && !args[word.Index + 1].StartsWith('-')));
 
@@ -42,10 +42,12 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         await using var backup = GenerationStream.Open(stream, isStateFirst: true);
         var (id, portion) = (Guid.NewGuid().ToString("N"), new byte[PortionBytes]);
         AdminAnswer? answer = null;
-        for (var offset = 0L; await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count; offset += count)
+        var offset = 0L;
+        while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)
         {
             answer = await client.ActAsync(
                 "restore", new Dictionary<string, object?> { ["id"] = id, ["offset"] = offset, ["base64"] = portion[..count] }, cancellation);
+            offset += count;
             if (!answer.IsSuccess)
             {
                 throw new AdminRefusalException(answer);

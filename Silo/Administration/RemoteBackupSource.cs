@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Reads for a backup from a running server. A step is repeated for a while if the cluster cannot answer, as when one of its servers is lost.</summary>
+/// <summary>Reads for a backup from a running server. A step is repeated for a while if the cluster cannot answer, as when a server is lost.</summary>
 internal sealed class RemoteBackupSource(AdminClient client, CancellationToken cancellation) : IBackupSource
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

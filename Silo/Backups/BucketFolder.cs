@@ -84,9 +84,9 @@ internal sealed class BucketFolder : IBackupFolder
         catch (AmazonS3Exception exception) when (exception.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
         {
             var renewed = (await _s3.GetObjectMetadataAsync(_bucket, _prefix + LockName)).LastModified?.ToUniversalTime();
-            if (TimeProvider.System.GetUtcNow().UtcDateTime - renewed < LockTime)
+            if (TimeProvider.System.GetUtcNow().UtcTicks - renewed?.Ticks < LockTime.Ticks)
             {
-                throw new IOException($"Another backup is writing to this place. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.");
+                throw new IOException($"Another backup is writing here. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.", exception);
             }
 
             await PutAsync(LockName, [], isNew: false);

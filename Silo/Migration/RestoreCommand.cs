@@ -66,7 +66,7 @@ internal static class RestoreCommand
             guessed.Add(stream);
             return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
         }));
-        await output.WriteLineAsync($"Restored into {options.StoreLocation}. Channels: {restored.Channels}, messages: {restored.Messages}");
+        await output.WriteLineAsync($"Restored into {options.StoreLocation}. {restored.Noun}: {restored.Channels}, messages: {restored.Messages}");
         foreach (var stream in guessed)
         {
             await output.WriteLineAsync(

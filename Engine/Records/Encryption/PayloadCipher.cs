@@ -66,6 +66,9 @@ public sealed class PayloadCipher : IDisposable
     /// <summary>Whether it is between <see cref="Wait"/> and <see cref="Switch"/>.</summary>
     public bool IsWaiting => _writing != _key;
 
+    /// <summary>Completes when it is known which key is in force, and which came before. A server has to ask its cluster for that.</summary>
+    public Task Settled { get; set; } = Task.CompletedTask;
+
     /// <summary>Stores messages as before this key, in plain or under the previous key, since other servers could not read them otherwise.</summary>
     public void Wait(bool isPlain) => _writing = isPlain ? null : Keep(_previous!);
 

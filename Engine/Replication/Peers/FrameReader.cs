@@ -23,7 +23,7 @@ internal ref struct FrameReader(ReadOnlyMemory<byte> frame)
         var length = _rest.Length < ItemHeaderBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(_rest.Span[1..]);
         if (length < 0 || length > _rest.Length - ItemHeaderBytes)
         {
-            throw new InvalidDataException("A frame between silos ends inside an item.");
+            throw new InvalidDataException("A frame between servers ends inside an item.");
         }
 
         kind = (FrameItem)_rest.Span[0];

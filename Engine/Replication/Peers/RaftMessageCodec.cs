@@ -91,7 +91,7 @@ internal static class RaftMessageCodec
         var kind = (MessageKind)span[8];
         if (!IsFromPeer(kind))
         {
-            throw new InvalidDataException($"A silo sent a {kind}, which no silo may send.");
+            throw new InvalidDataException($"A server sent a {kind}, which no server may send.");
         }
 
         var flags = span[9];
@@ -170,5 +170,5 @@ internal static class RaftMessageCodec
             : throw Malformed();
     }
 
-    private static InvalidDataException Malformed() => new("A silo sent what is no message of consensus.");
+    private static InvalidDataException Malformed() => new("A server sent what is no message of consensus.");
 }

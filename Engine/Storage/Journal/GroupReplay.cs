@@ -86,7 +86,7 @@ internal sealed class GroupReplay(GroupId group)
         Know(entry.Term, entry.Index);
     }
 
-    /// <summary>Adds an entry that was never synced, if it is the next one. A leader's first entry is always synced, so it must have the last one's term.</summary>
+    /// <summary>Adds an entry that was never synced, if it is the next one. A leader's first entry is synced, so it has the last one's term.</summary>
     public bool TryContinue(in JournalEntry entry)
     {
         if (entry.Index != LastIndex + 1 || entry.Term != (_entries.Count == 0 ? AppliedTerm : _entries[^1].Term) || HasNewFault || _carried is not null)

@@ -213,6 +213,12 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             reply = WriteReply(reply, message, numbers);
             using var headers = receivers._stored.OpenHeaders(message.Headers);
             using var payload = receivers._stored.OpenPayload(message);
+            if (!payload.IsReadable)
+            {
+                // A gateway that has missed a change of keys is no receiver: its client would acknowledge a body that it never got.
+                return false;
+            }
+
             var outcome = Publisher.Publish(new PublishedMessage
             {
                 Subject = _inbox,

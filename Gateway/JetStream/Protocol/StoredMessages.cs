@@ -28,6 +28,7 @@ internal sealed class StoredMessages(RecordEncryption encryption)
     }
 
     /// <summary>Decrypts a message if it is encrypted.</summary>
+    /// <exception cref="InvalidDataException">This server lacks its key.</exception>
     public StoredMessage Open(StoredMessage message)
     {
         if (!message.IsEncrypted)
@@ -37,7 +38,9 @@ internal sealed class StoredMessages(RecordEncryption encryption)
 
         using var headers = OpenHeaders(message.Headers);
         using var payload = _payloads.Open(message.Payload, isEncrypted: true);
-        return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
+        return payload.IsReadable
+            ? message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false }
+            : throw new InvalidDataException($"Message {message.Sequence} is encrypted with a key that this server lacks.");
     }
 
     /// <summary>Takes in a message of a backup or another system: marks its sender as unverified, and encrypts it if the store is encrypted.</summary>

@@ -100,7 +100,7 @@ internal sealed partial class AdministrationResponder(AdministrationAccess acces
             var result = await TryAsync(act, request);
             result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
             var client = context.Features.Get<ClientRequest>();
-            if (!request.DryRun && result.Outcome is AdminOutcome.Done or AdminOutcome.Unavailable)
+            if (!request.DryRun && result.Outcome is AdminOutcome.Done or AdminOutcome.Unavailable or AdminOutcome.Refused)
             {
                 Record(context, path, result.Message);
             }
@@ -196,7 +196,7 @@ internal sealed partial class AdministrationResponder(AdministrationAccess acces
     private static string WithCause(IEndpointRouteBuilder endpoints, string message) =>
         (endpoints.ServiceProvider.GetService<IClusterAdministration>()?.Absent is { } absent ? $"{absent}. " : "") + message.Split('\r', '\n')[0];
 
-    /// <summary>Logs a change, or an attempt whose result is unknown, with the name of the caller.</summary>
+    /// <summary>Logs a change with the name of the caller. One that failed or was refused may be done in part, and is logged too.</summary>
     private void Record(HttpContext context, string path, string result)
     {
         var caller = context.Features.Get<ClientRequest>()?.Caller ?? access.Name(context.Connection.RemoteIpAddress, context.Request.Headers.Authorization);

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>What reads or writes all that is stored: backups, restores, and the count of messages by their keys.</summary>
+/// <summary>Endpoints that read or write all that is stored: backups, restores, and the count of messages by their keys.</summary>
 internal sealed class BackupEndpoints(IServiceProvider services)
 {
     private IBackupSource Source => services.GetRequiredService<IBackupSource>();

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Runs an endpoint for a NATS client as if HTTP had called it, and gives its answer in parts. The endpoint waits while the parts are not read.</summary>
+/// <summary>Runs an endpoint for a NATS client as if HTTP had called it, and gives its answer in parts. It waits while they are not read.</summary>
 internal sealed class ClientAnswer : HttpResponseFeature, IHttpRequestLifetimeFeature, IAsyncDisposable
 {
     /// <summary>How long the client may take to ask for the next part.</summary>

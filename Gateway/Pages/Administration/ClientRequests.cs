@@ -27,8 +27,10 @@ public sealed partial class ClientRequests
 
     public const string Next = "next";
 
-    /// <summary>Answers that the clients of one account may have under way at this server.</summary>
-    private const int MaxAnswers = 16;
+    /// <summary>Answers that one user may have under way at this server. The administrators of an account count as one more user.</summary>
+    private const int MaxAnswersOfUser = 16;
+
+    private const int MaxAnswersOfAccount = 128;
 
     private readonly IServiceProvider _services;
     private readonly AccountTable _accounts;
@@ -72,7 +74,9 @@ public sealed partial class ClientRequests
 
         /// <summary>Answers whose next part has not been asked for yet, by their ids.</summary>
         private readonly ConcurrentDictionary<string, (IPublisher Client, TaskCompletionSource<string> Asked)> _waiting = new(StringComparer.Ordinal);
-        private int _answers;
+
+        /// <summary>The user of each answer under way; null for an administrator. Guarded by its own lock.</summary>
+        private readonly List<string?> _answered = [];
 
         public void OnMessage(in PublishedMessage message)
         {
@@ -103,6 +107,11 @@ public sealed partial class ClientRequests
             {
                 Refuse(reply, refusal.StatusCode, refusal.Message);
             }
+            catch (InvalidOperationException)
+            {
+                // JSON can hold half of a surrogate pair, which no string is made of.
+                Refuse(reply, StatusCodes.Status400BadRequest, "The body is no JSON object of the allowed properties.");
+            }
         }
 
         public void OnReadCompleted(IPublisher publisher)
@@ -115,13 +124,15 @@ public sealed partial class ClientRequests
             var endpoint = owner._endpoints.Value.GetValueOrDefault(page)
                 ?? throw new ClientRefusedException(StatusCodes.Status404NotFound, "This server has no such page or action. It may be an older version.");
             var request = owner._rights.Admit(client, page, endpoint.Metadata.GetRequiredMetadata<EndpointContent>().Kind, text);
-            if (Interlocked.Increment(ref _answers) > MaxAnswers)
+            var user = request.IsAdministrator ? null : client.User ?? "";
+            lock (_answered)
             {
-                Interlocked.Decrement(ref _answers);
-                throw new ClientRefusedException(StatusCodes.Status503ServiceUnavailable, $"{MaxAnswers} requests of this account are under way. Try again.");
+                _answered.Add(_answered.Count(other => other == user) < MaxAnswersOfUser && (user is null || _answered.Count < MaxAnswersOfAccount)
+                    ? user
+                    : throw new ClientRefusedException(StatusCodes.Status503ServiceUnavailable, "Too many requests are under way. Try again."));
             }
 
-            _ = Task.Run(() => AnswerAsync(client, endpoint, request, reply));
+            _ = Task.Run(() => AnswerAsync(client, user, endpoint, request, reply));
         }
 
         private void Continue(IPublisher client, string id, string reply)
@@ -132,7 +143,7 @@ public sealed partial class ClientRequests
             }
         }
 
-        private async Task AnswerAsync(IPublisher client, RouteEndpoint endpoint, ClientRequest request, string reply)
+        private async Task AnswerAsync(IPublisher client, string? user, RouteEndpoint endpoint, ClientRequest request, string reply)
         {
             try
             {
@@ -162,7 +173,10 @@ public sealed partial class ClientRequests
             }
             finally
             {
-                Interlocked.Decrement(ref _answers);
+                lock (_answered)
+                {
+                    _answered.Remove(user);
+                }
             }
         }
 

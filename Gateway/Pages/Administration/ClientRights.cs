@@ -21,7 +21,8 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
         "Only an administrator may do this: log in as a user of the system account, or use the monitoring port on the machine of a server.";
 
     /// <summary>
-    /// What users may do in their accounts, with the requests to JetStream that a user with permissions must be allowed. Without any, it may not be restricted.
+    /// The pages and actions that users have in their accounts, each with the requests to JetStream that a user with permissions must be allowed. One without
+    /// any is for unrestricted users.
     /// </summary>
     private static readonly Dictionary<string, string[]> OfUsers = new(StringComparer.Ordinal)
     {
@@ -45,8 +46,6 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
         ["dead_letters.resend"] = [],
         ["dead_letters.drop"] = [],
         ["channels"] = [],
-        ["channels.create"] = [],
-        ["channels.publish"] = [],
         ["subscriptions"] = [],
         ["clients"] = [],
     };
@@ -155,12 +154,16 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
     private bool IsAdministrator(IPublisher client, ClientDetails details)
     {
         var options = settings.Options;
-        return client.Rights is null && (details.Account == AccountNames.Global
-            ? options.IsLoginRequired
-                ? options.AllowRemoteAdministration && !details.Options.IsWebSocket && client.User is var user
-                    && (options.Users.Count == 0 || (user != options.NoAuthUser && new AdministratorCredentials(options).Has(user)))
-                : !details.Options.IsWebSocket && details.Address is { } address && IPAddress.IsLoopback(address)
-            : details.Account == accounts.System.Name);
+        if (details.Account != AccountNames.Global)
+        {
+            return client.Rights is null && details.Account == accounts.System.Name;
+        }
+
+        // Other users of an account can listen to its answers, so those about tenants go to the system account alone.
+        return IsOwner(client, details) && !details.Options.IsWebSocket && (options.IsLoginRequired
+            ? options.AllowRemoteAdministration
+                && (options.Users.Count == 0 || (client.User != options.NoAuthUser && new AdministratorCredentials(options).Has(client.User)))
+            : details.Address is { } address && IPAddress.IsLoopback(address));
     }
 
     private bool IsOwner(IPublisher client, ClientDetails details) => client.Rights is null && details.Account == AccountNames.Global

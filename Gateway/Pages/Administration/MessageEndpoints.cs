@@ -1,6 +1,7 @@
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -35,7 +36,7 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, IC
         };
         if (await administration.ReadAsync(channel, selection) is not { } page)
         {
-            return AdministrationResponder.NotFound($"There is no channel {channel}.");
+            return AdministrationResponder.NotFound($"There is no {new ChannelName(channel).Described}.");
         }
 
         return new MessagesReport
@@ -56,7 +57,7 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, IC
         var page = await administration.ReadAsync(channel, new MessageSelection { From = sequence, Before = sequence + 1, Limit = 1 });
         return page is { Messages: [{ Payload: { } payload }] }
             ? Results.Bytes(payload, "application/octet-stream", $"message-{sequence}")
-            : AdministrationResponder.NotFound($"Channel {channel} has no message {sequence}, or none that can be read.");
+            : AdministrationResponder.NotFound($"The {new ChannelName(channel).Described} has no message {sequence}, or none that can be read.");
     }
 
     private async Task<string> ChannelOfAsync(IQueryCollection query) => query["stream"].ToString() is { Length: > 0 } stream

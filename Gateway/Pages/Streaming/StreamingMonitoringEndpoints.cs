@@ -50,7 +50,7 @@ public static class StreamingMonitoringEndpoints
         }
         catch (ArgumentException exception)
         {
-            throw new SiloUnavailableException("A gateway by itself knows no grains before it has reached a silo.", exception);
+            throw new SiloUnavailableException("This gateway has not reached a server yet.", exception);
         }
     }
 }

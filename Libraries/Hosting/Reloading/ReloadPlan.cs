@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Schema;
@@ -119,6 +120,9 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
         return name switch
         {
             "Cluster.Tls" or "Gateway.Cluster.Tls" => "cluster.tls",
+
+            // Connections that were made in plain would stay so.
+            "Cluster.Tls.Mode" or "Gateway.Cluster.Tls.Mode" when old.Cluster.Tls is { Mode: ClusterTlsMode.Accept } => "cluster.tls.mode",
             _ when name.StartsWith("Gateway.Leaves.", StringComparison.Ordinal) && !old.Gateway.Leaves.IsUsed => "leafnodes",
             _ when name.StartsWith("Gateway.Operator.", StringComparison.Ordinal) && name.Split('.')[2] is "Directory" or "IsCache" or "HasResolver" or "Url"
                 && (before.Url is null || now.Url is null) && before.IsUsed && now.IsUsed => "resolver",

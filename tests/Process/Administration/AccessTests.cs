@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Bayou.ProcessTests.Administration;
 
-/// <summary>What each kind of user may do through the client port and the dashboard, and what the log then says.</summary>
+/// <summary>The rights of each kind of user at the client port and the dashboard, and what the log then says.</summary>
 public sealed class AccessTests(TestCertificates certificates) : IClassFixture<TestCertificates>
 {
     private const string Users = """
@@ -48,7 +48,8 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
             Assert.DoesNotContain("EAST", await AskAsync(west, list, "?Account=EAST&account=EAST", 200), StringComparison.Ordinal);
         }
 
-        Assert.DoesNotContain("ORDERS", await AskAsync(west, "channels.publish", """{"channel":"ORDER","text":""}""", 404), StringComparison.Ordinal);
+        await AskAsync(east, "channels.publish", """{"channel":"*ORDERS","text":""}""", 403);
+        await AskAsync(west, "streams.purge", """{"stream":"\ud800"}""", 400);
         await AskAsync(west, "stream", "stream=ORDERS", 404);
         await AskAsync(west, "messages", "STREAM=EAST/ORDERS", 403);
         await AskAsync(west, "streams.purge", """{"stream":"EAST/ORDERS"}""", 403);
@@ -99,13 +100,15 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
         Assert.Equal(HttpStatusCode.OK, await SendAsync("admin", HttpMethod.Post, "/bayou/streams/create"));
 
         var line = JsonElement.Parse(await server.WaitForLogAsync("ran streams/create"));
-        Assert.Equal(("info", "User \"admin\" at 127.0.0.1"), (line.GetProperty("level").GetString(), line.GetProperty("fields").GetProperty("caller").GetString()));
-        Assert.All(server.Log.Split('\n', StringSplitOptions.RemoveEmptyEntries), static text => JsonElement.Parse(text).GetProperty("time").GetDateTimeOffset());
+        Assert.Equal("info", line.GetProperty("level").GetString());
+        Assert.Equal("User \"admin\" at 127.0.0.1", line.GetProperty("fields").GetProperty("caller").GetString());
+        Assert.All(server.Log.TrimEnd().Split('\n'), static text => JsonElement.Parse(text).GetProperty("time").GetDateTimeOffset());
         Assert.DoesNotMatch(@"(?i)\*S\b|channel|silo", server.Log);
 
         async Task<HttpStatusCode> SendAsync(string user, HttpMethod method, string path)
         {
-            using var request = new HttpRequestMessage(method, path) { Content = method == HttpMethod.Get ? null : JsonContent.Create(new { stream = "EAST/S" }) };
+            using var request = new HttpRequestMessage(method, path);
+            request.Content = method == HttpMethod.Get ? null : JsonContent.Create(new { stream = "EAST/S" });
             request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{user}")));
             using var answer = await http.SendAsync(request, Cancellation);
             return answer.StatusCode;

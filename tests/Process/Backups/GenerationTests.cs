@@ -26,7 +26,8 @@ public sealed class GenerationTests
         await PublishAsync(nats, 2);
         Assert.InRange(WrittenBy(await server.AdministerAsync($"backup --to {place}")), 100_000, first / 20);
         using var http = new HttpClient();
-        Assert.Contains("\nbayou_backup_age_seconds", await http.GetStringAsync(new Uri(server.Monitoring, "/metrics"), Cancellation), StringComparison.Ordinal);
+        var metrics = await http.GetStringAsync(new Uri(server.Monitoring, "/metrics"), Cancellation);
+        Assert.Contains("\nbayou_backup_age_seconds", metrics, StringComparison.Ordinal);
 
         var oldest = Path.GetFileName(Directory.GetFiles(Path.Combine(place, "generations")).Min(StringComparer.Ordinal));
         var restore = $"restore --from {place} --generation {oldest}";
@@ -44,6 +45,7 @@ public sealed class GenerationTests
         await server.AdministerAsync(restore);
         Assert.Equal(200, await CountAsync(nats));
 
+        Assert.Contains("Name another place", await server.AdministerAsync($"backup --to {place} --stream S --keep 1", 1), StringComparison.Ordinal);
         await nats.AskJetStreamAsync("STREAM.PURGE.S");
         Assert.Contains("generations removed: 2", await server.AdministerAsync($"backup --to {place} --keep 1"), StringComparison.Ordinal);
         Assert.False(File.Exists(piece));
@@ -72,7 +74,8 @@ public sealed class GenerationTests
             var first = WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two"));
             await PublishAsync(nats, 2);
             Assert.InRange(WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two", "--keep", "1")), 100_000, first / 20);
-            Assert.Single((await RunAsync("backup", "--verify", "s3://backups/one/two")).Split('\n'), static line => line.Contains("good", StringComparison.Ordinal));
+            var verified = await RunAsync("backup", "--verify", "s3://backups/one/two");
+            Assert.Single(verified.Split('\n'), static line => line.Contains("good", StringComparison.Ordinal));
             await nats.AskJetStreamAsync("STREAM.DELETE.S");
             await RunAsync("restore", "--from", "s3://backups/one/two");
             Assert.Equal(202, await CountAsync(nats));

@@ -9,6 +9,24 @@ namespace Bayou.Unit.Records;
 [Trait("Features", "S6")]
 public sealed class PayloadCipherTests
 {
+    [Fact]
+    public void NewKey_WaitsForTheOthersAndKeepsTheOneBeforeIt()
+    {
+        using var old = new PayloadCipher("first", CipherKind.Aes);
+        using var changing = new PayloadCipher("second", CipherKind.Aes, "first");
+        using var later = new PayloadCipher("second", CipherKind.Aes);
+        var (before, after, plain) = (new byte[PayloadCipher.OverheadBytes + 1], new byte[PayloadCipher.OverheadBytes + 1], new byte[1]);
+        changing.Wait(isPlain: false);
+        changing.Encrypt([7], before);
+        changing.Switch();
+        changing.Encrypt([8], after);
+
+        Assert.Equal((true, false, false), (old.TryDecrypt(before, plain), old.TryDecrypt(after, plain), later.TryDecrypt(before, plain)));
+        later.Learn(changing.WrapFormer());
+        Assert.True(later.TryDecrypt(before, plain));
+        Assert.Equal((7, false, true), (plain[0], later.IsUnderKey(before), later.IsUnderKey(after)));
+    }
+
     [Theory]
     [InlineData(CipherKind.Aes, 0)]
     [InlineData(CipherKind.Aes, 1)]

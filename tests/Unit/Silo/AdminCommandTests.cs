@@ -43,7 +43,7 @@ public sealed class AdminCommandTests
     [InlineData("cluster")]
     [InlineData("cluster dance")]
     [InlineData("cluster drain")]
-    [InlineData("cluster status --server nowhere")]
+    [InlineData("cluster status --server nats://no:where:")]
     [InlineData("cluster groups --state sad")]
     [InlineData("cluster remove a --timeout soon")]
     [InlineData("channel")]
@@ -112,7 +112,7 @@ public sealed class AdminCommandTests
             """);
         Assert.Equal(
             """
-            GROUP  CHANNEL     LEADER  TERM  QUORUM  REPLICAS
+            GROUP  NAME        LEADER  TERM  QUORUM  REPLICAS
             0      (metadata)  a       2     yes     a*
             3      orders      -       -     NO      a(down) d(learning,12)  under-replicated, moving
 
@@ -174,7 +174,7 @@ public sealed class AdminCommandTests
         Dry run, nothing is changed. It goes.
         Warning: Mind the gap.
 
-        GROUP  CHANNEL     FROM  TO
+        GROUP  NAME        FROM  TO
         0      (metadata)  a     -
         3      orders      a     d
 

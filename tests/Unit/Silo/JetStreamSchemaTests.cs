@@ -38,6 +38,7 @@ public sealed class JetStreamSchemaTests
                 MaxMemoryBytes = 1L << 30,
                 MaxFileBytes = 10L << 30,
                 Domain = "hub",
+                SyncsAlways = true,
                 Limits = new() { MaxAckPending = 5, MaxRequestBatch = 6, DuplicateWindow = TimeSpan.FromMinutes(1) },
             },
             Read(Text));

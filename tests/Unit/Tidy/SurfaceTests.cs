@@ -16,14 +16,15 @@ public sealed class SurfaceTests
         "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
-        "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl", "RequestInfo",
+        "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "ConnectOptions", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl",
+        "RequestInfo",
 
         // Accounts and users.
         "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",
 
         // The server and its settings.
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",
-        "ServerIdentity",
+        "DashboardViewer", "ServerIdentity",
 
         // Store and forward.
         "ForwardOptions", "HubLine", "HubLines", "LeafOptions", "LeafRemote", "UplinkOptions",

@@ -77,7 +77,7 @@ public sealed class FastPublisherTests : IAsyncDisposable
 
         // Two of them are on their way, to see whether the store takes something again.
         Assert.Equal(1 + 40 - 2, _gateway.Backlog.RefusedCount);
-        Assert.Equal(["Publishes to channel S are refused: the disk is full (1 in all since the last such line)"], _gateway.Log.Lines);
+        Assert.Equal(["Publishes to stream S are refused: the disk is full (1 in all since the last such line)"], _gateway.Log.Lines);
     }
 
     /// <summary>Like a route, the server's own publisher has no client that could be read more slowly.</summary>
@@ -95,7 +95,7 @@ public sealed class FastPublisherTests : IAsyncDisposable
         // 1,024 batches wait, one is open, and up to 16 are on their way.
         Assert.InRange(_gateway.Backlog.RefusedCount, Count - 1025 - 16, Count - 1025);
         Assert.Equal(
-            ["Publishes to channel S are refused: more waits to be stored than the server keeps (1 in all since the last such line)"], _gateway.Log.Lines);
+            ["Publishes to stream S are refused: more waits to be stored than the server keeps (1 in all since the last such line)"], _gateway.Log.Lines);
     }
 
     public ValueTask DisposeAsync() => _gateway.DisposeAsync();

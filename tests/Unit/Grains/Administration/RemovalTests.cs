@@ -74,7 +74,7 @@ public sealed class RemovalTests
     public void ChannelsThatGetFewerReplicas_AreWarnedOf()
     {
         var cluster = new TestCluster(3).With("orders").With("invoices");
-        Assert.Equal(["Streams and channels that will have one replica less, since no server is left that could take it: 2."],
+        Assert.Equal(["Groups that will have one replica less, since no server is left that could take it: 2."],
             RemovalCheck.Warnings(cluster.Metadata, After(cluster, 1)));
         Assert.Empty(RemovalCheck.Warnings(cluster.Metadata, cluster.Metadata));
     }

@@ -108,6 +108,8 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
         await NextTurnAsync();
     }
 
+    public Task SyncAsync() => Task.CompletedTask;
+
     public async Task ProposeAsync(ChannelCommand command)
     {
         await NextTurnAsync();

@@ -39,6 +39,10 @@ public sealed class OrderedConsumerTests
         var consumer = await fixture.CreateAsync(Ordered with { MaxDeliveries = 1 });
         await ReceiveAsync(fixture, 1, 4);
         await AckAsync(consumer, 4);
+
+        // The log learns with the next regular report that a message is under way. The repeated ack waits for that one.
+        fixture.Time.Advance(Ordered.AckWait / 2);
+        await AckAsync(consumer, 4);
         consumer = await LeadAsync(fixture);
         await fixture.PublishAsync("s.b");
         await ReceiveAsync(fixture, 1, 4, 5);
