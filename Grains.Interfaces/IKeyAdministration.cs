@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Administration;
+
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>Tells under which keys the messages of the cluster are stored.</summary>
@@ -5,23 +7,4 @@ public interface IKeyAdministration
 {
     /// <summary>Reads every stored message once.</summary>
     Task<KeyUsage> CountAsync();
-}
-
-/// <summary>The keys of a cluster's messages.</summary>
-/// <param name="State">Whether the answering server's key is in force.</param>
-/// <param name="Streams">Each stream and channel that has messages.</param>
-public sealed record KeyUsage(KeyState State, IReadOnlyList<StreamKeyUsage> Streams);
-
-/// <summary>The messages of a stream or channel: under the answering server's key, under other keys, and in plain.</summary>
-public sealed record StreamKeyUsage(string Name, long Current, long Former, long Plain);
-
-public enum KeyState
-{
-    /// <summary>The server has no key.</summary>
-    None,
-
-    /// <summary>Some server lacks the key, so new messages are stored as before.</summary>
-    Waiting,
-
-    InForce,
 }

@@ -1,6 +1,7 @@
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Records.Encryption;
 

@@ -63,7 +63,7 @@ public sealed class LifecycleTests
         var payload = RandomNumberGenerator.GetBytes(1_000_000);
         await Task.WhenAll(Enumerable.Range(0, 48).Select(_ => connection.RequestAsync("S", payload)));
         await connection.AskJetStreamAsync("STREAM.DELETE.S");
-        Assert.Matches(@"Freed \d+ MiB", await server.WaitForLogAsync("MiB of deleted channels"));
+        Assert.Matches(@"Freed \d+ MiB", await server.WaitForLogAsync("MiB of deleted messages"));
     }
 
     [Fact]

@@ -11,7 +11,7 @@ internal sealed record Footprint(
 
     private const double Megabyte = 1 << 20;
 
-    private static readonly string[] Deletions = ["has been deleted", "Deleting channel", "MiB of deleted channels"];
+    private static readonly string[] Deletions = ["has been deleted", "Deleting channel", "MiB of deleted messages"];
 
     public static Footprint Of(ClusterNode node)
     {

@@ -27,7 +27,7 @@ public sealed class GenerationTests
         Assert.InRange(WrittenBy(await server.AdministerAsync($"backup --to {place}")), 100_000, first / 20);
         using var http = new HttpClient();
         var metrics = await http.GetStringAsync(new Uri(server.Monitoring, "/metrics"), Cancellation);
-        Assert.Contains("\nbayou_backup_age_seconds", metrics, StringComparison.Ordinal);
+        Assert.Matches(@"\nbayou_backup_age_seconds(\{.*\})? \d{1,3}\b", metrics);
 
         var oldest = Path.GetFileName(Directory.GetFiles(Path.Combine(place, "generations")).Min(StringComparer.Ordinal));
         var restore = $"restore --from {place} --generation {oldest}";
