@@ -67,11 +67,14 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
             {
                 // Compacts twice after work, since the grains and caches of finished work are released within half a minute.
+                _program.Release();
                 TryCompact();
                 TrimNativeMemory();
-                _program.Release();
                 settled = Environment.WorkingSet;
             }
+
+            // Reading the mappings allocates too, which is no sign of work.
+            allocated = GC.GetTotalAllocatedBytes();
         }
     }
 
