@@ -50,7 +50,7 @@ public sealed class JetStreamGateway : IDisposable
         CurrentSettings settings, IServerReplicas? replicas)
     {
         var encryption = Encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
-        var stored = new StoredMessages(encryption);
+        var stored = new StoredMessages(encryption, logger);
         service.Senders.Encryption = encryption;
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);

@@ -14,6 +14,7 @@ using Bayou.Grains.Replicas;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Replication;
 
 namespace Bayou.Grains.Migration;
 
@@ -72,7 +73,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     /// <summary>Deletes what an unfinished restore has made, and returns its name; null if there is nothing.</summary>
     public async Task<string?> UndoAsync()
     {
-        if (_group is not { } group || await host.Metadata.FindChannelAsync(Name.Value) != group)
+        if (_group is not { } group || await FindGroupAsync() != group)
         {
             return null;
         }
@@ -110,11 +111,11 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         if (wanted.IsCapturing)
         {
             Require(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(wanted.ForRestore())));
-            _group = await host.Metadata.FindChannelAsync(Name.Value);
+            _group = await FindGroupAsync();
             return;
         }
 
-        if (await host.Metadata.FindChannelAsync(Name.Value) is not null || await host.CreateChannelAsync(Name) is { Error: not null })
+        if (await FindGroupAsync() is not null || await host.CreateChannelAsync(Name) is { Error: not null })
         {
             throw new InvalidDataException($"Channel {Name} exists, or cannot be created.");
         }
@@ -123,7 +124,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         try
         {
             await LeaderCalls.RetryAsync(time, () => grains.GetStream(Name.Value).RestoreAsync([]));
-            _group = await host.Metadata.FindChannelAsync(Name.Value);
+            _group = await FindGroupAsync();
         }
         catch (LeaderMovedException exception)
         {
@@ -247,9 +248,22 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         return await LeaderCalls.RetryAsync(time, () => call(grains.GetStream(Name.Value))) ?? throw Deleted();
     }
 
+    /// <summary>The group that has the name now. A restore outlasts a time without a leader of the metadata.</summary>
+    private Task<GroupId?> FindGroupAsync() => LeaderCalls.RetryAsync(time, async () =>
+    {
+        try
+        {
+            return await host.Metadata.FindChannelAsync(Name.Value);
+        }
+        catch (ReplicaUnavailableException exception)
+        {
+            throw new LeaderMovedException("The metadata have no leader now.", exception);
+        }
+    });
+
     private async Task RequireOwnAsync()
     {
-        if (await host.Metadata.FindChannelAsync(Name.Value) is not { } group || group != _group)
+        if (await FindGroupAsync() is not { } group || group != _group)
         {
             throw Deleted();
         }

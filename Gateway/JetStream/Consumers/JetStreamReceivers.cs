@@ -84,6 +84,11 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {
         using var payload = _stored.OpenPayload(message);
+        if (!_stored.CanRead(payload))
+        {
+            return;
+        }
+
         var hasHeadersOnly = stream.Republish is { HasHeadersOnly: true };
         var others = string.Create(
             CultureInfo.InvariantCulture,
@@ -213,7 +218,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             reply = WriteReply(reply, message, numbers);
             using var headers = receivers._stored.OpenHeaders(message.Headers);
             using var payload = receivers._stored.OpenPayload(message);
-            if (!payload.IsReadable)
+            if (!receivers._stored.CanRead(payload))
             {
                 // A gateway that has missed a change of keys is no receiver: its client would acknowledge a body that it never got.
                 return false;

@@ -3,14 +3,16 @@ using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
 /// <summary>Converts messages of streams between what clients see and what is stored, which differ where the store is encrypted. Any thread.</summary>
-internal sealed class StoredMessages(RecordEncryption encryption)
+internal sealed partial class StoredMessages(RecordEncryption encryption, ILogger? logger = null)
 {
     private readonly PayloadCipher? _cipher = encryption.Cipher;
     private readonly StoredPayloads _payloads = new(encryption.Cipher);
+    private bool _hasReported;
 
     /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
     public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
@@ -38,11 +40,25 @@ internal sealed class StoredMessages(RecordEncryption encryption)
 
         using var headers = OpenHeaders(message.Headers);
         using var payload = _payloads.Open(message.Payload, isEncrypted: true);
-        return payload.IsReadable
+        return CanRead(payload)
             ? message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false }
             : throw new InvalidDataException($"Message {message.Sequence} is encrypted with a key that this server lacks.");
     }
 
     /// <summary>Takes in a message of a backup or another system: marks its sender as unverified, and encrypts it if the store is encrypted.</summary>
     public StoredMessage Seal(StoredMessage message) => encryption.Seal(SenderHeader.Distrust(message));
+
+    /// <summary>Whether a payload was decrypted. The first that was not is logged: the cause is this process's key, and the same for all.</summary>
+    public bool CanRead(in StoredPayloads.Payload payload)
+    {
+        if (!payload.IsReadable && logger is not null && !Interlocked.Exchange(ref _hasReported, true))
+        {
+            LogNotDecrypted(logger);
+        }
+
+        return payload.IsReadable;
+    }
+
+    [LoggerMessage(3263, LogLevel.Error, "This server lacks the encryption key of some messages, and delivers none of them. Give it the key in force")]
+    private static partial void LogNotDecrypted(ILogger logger);
 }

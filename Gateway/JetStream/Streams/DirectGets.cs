@@ -38,7 +38,7 @@ internal sealed class DirectGets(
                 : found.Sequence > 0 && stored.Open(found) is var message ? new ApiReply(HeadersOf(stream, request, message, ""), message.Payload)
                 : ApiReply.Status("404 Message Not Found");
         }
-        catch (Exception exception) when (LeaderCalls.IsAbsent(exception))
+        catch (Exception exception) when (exception is InvalidDataException || LeaderCalls.IsAbsent(exception))
         {
             // An error in JSON would look like a message.
             return ApiReply.Status("503");
@@ -97,8 +97,9 @@ internal sealed class DirectGets(
             }
 
             pending = found;
+            var opened = Array.ConvertAll(page.Messages, stored.Open);
             var publisher = replies.Rent();
-            foreach (var message in page.Messages.Select(stored.Open).TakeWhile(_ => room > 0))
+            foreach (var message in opened.TakeWhile(_ => room > 0))
             {
                 var headers = HeadersOf(stream, request, message, Progress(--pending, previous) + "\r\n");
                 outcome = publisher.Publish(new PublishedMessage { Subject = inbox, Headers = headers, Payload = message.Payload });
