@@ -41,7 +41,7 @@ public sealed class GrainMetrics
         meter.CreateObservableCounter(
             "bayou.streaming.messages.skipped", () => host.Registry.Events.SetAsideCount, "{message}",
             "Messages that a mirror, a source, a schedule or republishing could not store or publish, and has passed over.");
-        meter.CreateObservableGauge("bayou.backup.age", MeasureBackupAge, "s", "Time since the last good backup of everything began; infinite without one.");
+        meter.CreateObservableGauge("bayou.backup.age", MeasureBackupAge, "s", "Time since the last good backup of everything began; since 1970 without one.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.consumers.lag", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Lag), "{message}",
             "Messages that subscriptions and consumers have not been sent yet.");
@@ -73,7 +73,10 @@ public sealed class GrainMetrics
     private int CountLeaderless() =>
         _host.Channels.Count(channel => channel.Replica.SeeksLeader) + (_host is { IsFormed: true, Metadata.Replica.SeeksLeader: true } ? 1 : 0);
 
-    private double MeasureBackupAge() => _host.IsFormed && _host.Metadata.Machine.BackedUpAt is { } time
-        ? Math.Max(0, _host.Services.Time.GetUtcNow().ToUnixTimeMilliseconds() - time.ToUnixTimeMilliseconds()) / 1000.0
-        : double.PositiveInfinity;
+    /// <summary>Without a backup it is finite all the same, since not every reader of metrics takes infinity.</summary>
+    private double MeasureBackupAge()
+    {
+        var takenAt = _host.IsFormed ? _host.Metadata.Machine.BackedUpAt?.ToUnixTimeMilliseconds() : null;
+        return Math.Max(0, _host.Services.Time.GetUtcNow().ToUnixTimeMilliseconds() - (takenAt ?? 0)) / 1000.0;
+    }
 }

@@ -203,7 +203,8 @@ internal sealed partial class Script
                 ? OfSystem(Request.Api + "SERVER.REMOVE", $$"""{"peer":{{_dice.Pick(Quote(_values.ExtremeText()), _values.ExtremeJson())}}}""")
                 : OfSystem(Request.Api + "SERVER.EVACUATE", Body(_bodies.Peer, "peer")),
             6 => OfSystem(
-                $"{Request.Api}{_dice.Pick("ACCOUNT.STREAM.MOVE", "ACCOUNT.STREAM.CANCEL_MOVE")}.{Odd(_setup.Account)}.{Odd(Stream)}", Body(_bodies.Peer, "server")),
+                $"{Request.Api}{_dice.Pick("ACCOUNT.STREAM.MOVE", "ACCOUNT.STREAM.CANCEL_MOVE")}.{Odd(_setup.Account)}.{Odd(Stream)}",
+                Body(_bodies.Peer, "server")),
             7 => OfSystem($"{Request.Api}ACCOUNT.PURGE.{(_dice.OneIn(6) ? _setup.Account : _values.ExtremeText())}", ""),
             8 => OfSystem($"$SYS.REQ.ACCOUNT.{Odd(_setup.Account)}.{_dice.Pick("INFO", "JSZ", "CONNZ", "SUBSZ", "STATZ", "CONNS")}", Body(_bodies.Query))
                 with { Answers = Answers.Any },
