@@ -2,6 +2,9 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
 using Microsoft.Extensions.Hosting;
 
@@ -12,10 +15,10 @@ namespace Bayou.Gateway;
 /// have no clients left.
 /// </summary>
 internal sealed class ClientDrain(
-    GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh, LeafServer? leaves, TimeProvider time)
-    : IHostedLifecycleService
+    GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh, LeafServer? leaves, SuperClusterMesh? clusters,
+    TimeProvider time) : IHostedLifecycleService
 {
-    /// <summary>How long a leaf connection waits for the answers to its requests.</summary>
+    /// <summary>How long the connection of a leaf or of another cluster waits for the answers to its requests.</summary>
     private static readonly TimeSpan LastAnswers = TimeSpan.FromSeconds(1);
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -32,7 +35,8 @@ internal sealed class ClientDrain(
         await Task.WhenAll(registry.Open.Select(SendAwayAsync)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Leaves come second, since they pass on the clients' last messages.
-        await (leaves?.EndAsync(WhenAnsweredAsync) ?? Task.CompletedTask).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([leaves?.EndAsync(WhenAnsweredAsync) ?? Task.CompletedTask, .. (clusters?.StopInbound() ?? []).Select(EndAsync)])
+            .WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -43,6 +47,13 @@ internal sealed class ClientDrain(
     public Task SendAwayAsync(ClientConnection client) =>
         client.Session!.DismissAsync(hasOthers: mesh is { Routes.Length: > 0 } && !client.Transport.IsInProcess);
 
-    private Task WhenAnsweredAsync(LeafConnection leaf) =>
-        leaf.StreamingState is IOpenRequests requests ? Task.WhenAny(requests.WhenAnsweredAsync(), Task.Delay(LastAnswers, time)) : Task.CompletedTask;
+    /// <summary>Makes another cluster dial another server of this one, while this server's own lines still take the last answers there.</summary>
+    private async Task EndAsync(ClusterConnection line)
+    {
+        await WhenAnsweredAsync(line);
+        line.CloseAfterFlush(ClosedReason.ServerShutdown);
+    }
+
+    private Task WhenAnsweredAsync(Peer peer) =>
+        peer.StreamingState is IOpenRequests requests ? Task.WhenAny(requests.WhenAnsweredAsync(), Task.Delay(LastAnswers, time)) : Task.CompletedTask;
 }

@@ -4,6 +4,7 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Claims;
@@ -23,6 +24,7 @@ public sealed partial class GatewayReload : IAccountReload
     private readonly ClientUrls _urls;
     private readonly RouteMesh? _mesh;
     private readonly LeafServer? _leaves;
+    private readonly SuperClusterMesh? _clusters;
     private readonly TimeProvider _time;
     private readonly ILogger<GatewayReload> _logger;
 
@@ -34,9 +36,9 @@ public sealed partial class GatewayReload : IAccountReload
         ClientUrls urls,
         RouteMesh? mesh,
         TimeProvider time,
-        ILogger<GatewayReload> logger, LeafServer? leaves = null)
+        ILogger<GatewayReload> logger, LeafServer? leaves = null, SuperClusterMesh? clusters = null)
     {
-        _leaves = leaves;
+        (_leaves, _clusters) = (leaves, clusters);
         _current = current;
         _registry = registry;
         _accounts = accounts;
@@ -99,6 +101,7 @@ public sealed partial class GatewayReload : IAccountReload
         if (!isOfAccounts)
         {
             _mesh?.Follow(settings.Options.Cluster!);
+            _clusters?.Follow();
         }
 
         var others = isOfAccounts && settings.Accounts is { Changes: { } changes } accounts

@@ -6,6 +6,7 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -62,7 +63,7 @@ public static class GatewayServices
         services.TryAddSingleton(static provider => new ClientDrain(
             provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<InProcessClients>(),
             provider.GetRequiredService<ConnectionRegistry>(), provider.GetService<RouteMesh>(),
-            provider.GetService<LeafServer>(),
+            provider.GetService<LeafServer>(), provider.GetService<SuperClusterMesh>(),
             provider.GetRequiredService<TimeProvider>()));
         services.AddHostedService(static provider => provider.GetRequiredService<ClientDrain>());
         services.AddHostedService<MatchSweeper>();
@@ -76,9 +77,16 @@ public static class GatewayServices
             AddCluster(services, cluster);
         }
 
-        if (options.Cluster is not null || options.Leaves.IsUsed)
+        if (options.Cluster is not null || options.Leaves.IsUsed || options.SuperCluster.IsUsed)
         {
-            services.TryAddSingleton(new LocalInterest(options.Leaves.IsUsed));
+            services.TryAddSingleton(provider => new LocalInterest(options.Leaves.IsUsed, options.SuperCluster is { IsUsed: true, Name: var name }
+                ? new ReplyWays(name, provider.GetRequiredService<ServerIdentity>().Id, provider.GetRequiredService<TimeProvider>())
+                : null));
+        }
+
+        if (options.SuperCluster.IsUsed)
+        {
+            AddSuperCluster(services);
         }
 
         if (options.Leaves.IsUsed)
@@ -139,6 +147,17 @@ public static class GatewayServices
         services.AddHostedService<RouteServer>();
     }
 
+    private static void AddSuperCluster(IServiceCollection services)
+    {
+        services.TryAddSingleton<ClusterDescription>();
+        services.TryAddSingleton(static provider => new SuperClusterMesh(
+            provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<LocalInterest>(), provider.GetRequiredService<ClusterDescription>(),
+            provider.GetService<RouteMesh>()));
+        services.TryAddSingleton<ClusterServices>();
+        services.TryAddSingleton<ClusterAcceptor>();
+        services.AddHostedService<SuperClusterServer>();
+    }
+
     private static void AddLeaves(IServiceCollection services)
     {
         services.TryAddSingleton<LeafDescription>();
@@ -169,7 +188,8 @@ public static class GatewayServices
             provider.GetRequiredService<SubjectRouter>(), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<LimitCounts>())
         {
             ServerName = provider.GetRequiredService<ServerIdentity>().Name,
-            HasRemoteClients = provider.GetService<StreamingOptions>() is { FaultToleranceGroup.Length: > 0 } or { IsPartitioned: true },
+            HasRemoteClients = provider.GetService<StreamingOptions>() is { FaultToleranceGroup.Length: > 0 } or { IsPartitioned: true }
+                || provider.GetRequiredService<SubjectRouter>().HasClusters,
         };
         var settings = provider.GetRequiredService<ReloadableSettings>().Now;
         accounts.Apply(settings.Options, settings.Accounts?.Options);
@@ -181,6 +201,7 @@ public static class GatewayServices
         {
             WebSocketPort = () => endpoints.WebSocket?.Port ?? 0,
             LeafPort = () => endpoints.Leaves?.Port ?? 0,
+            SuperClusterPort = () => endpoints.SuperCluster?.Port ?? 0,
         };
 
     private static ClientUrls CreateUrls(AdvertisedAddresses addresses, GatewayOptions options) => new(addresses.FindClientUrls)
@@ -207,14 +228,16 @@ public static class GatewayServices
         provider.GetRequiredService<AdvertisedAddresses>(),
         provider.GetRequiredService<ConnectionRegistry>(),
         provider.GetRequiredService<ClientUrls>(),
-        provider.GetService<RouteMesh>());
+        FindClusterName(provider));
+
+    private static IClusterName? FindClusterName(IServiceProvider provider) =>
+        (IClusterName?)provider.GetService<RouteMesh>() ?? provider.GetService<SuperClusterMesh>();
 
     private static ConnectionServices CreateConnectionServices(IServiceProvider provider)
     {
         var (settings, time) = (provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<TimeProvider>());
         var traces = new TraceReporter(
-            settings, provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<AdvertisedAddresses>(), provider.GetService<RouteMesh>(),
-            time);
+            settings, provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<AdvertisedAddresses>(), FindClusterName(provider), time);
         return new(settings, provider.GetRequiredService<ConnectionRegistry>().Ledger, traces, time, provider.GetRequiredService<ILogger<ClientConnection>>());
     }
 
@@ -247,7 +270,8 @@ public static class GatewayServices
         provider.GetService<RouteMesh>(),
         provider.GetRequiredService<TimeProvider>(),
         provider.GetRequiredService<ILogger<GatewayReload>>(),
-        provider.GetService<LeafServer>());
+        provider.GetService<LeafServer>(),
+        provider.GetService<SuperClusterMesh>());
 
     /// <summary>A read loop does not block, so it may run where the bytes arrive; that saves a change of thread per read.</summary>
     private static void ConfigureTransport(SocketTransportOptions transport)
@@ -314,6 +338,21 @@ public static class GatewayServices
                 {
                     page.UseTlsOfPages();
                 }
+            });
+        }
+
+        // Before the port of routes, over which the other servers learn this address.
+        if (endpoints.SuperCluster is { } superCluster)
+        {
+            kestrel.Listen(superCluster, line =>
+            {
+                line.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
+                if (options.SuperCluster.Tls is not null)
+                {
+                    line.UseTlsOfSuperCluster();
+                }
+
+                line.UseConnectionHandler<ClusterAcceptor>();
             });
         }
 

@@ -26,6 +26,7 @@ internal static class PortsFile
             ("nats", clients, options.Uplink.IsUsed ? null : endpoints.Client),
             ("monitoring", options.IsMonitoringEncrypted ? "https" : "http", endpoints.Monitoring),
             ("leafnodes", options.Leaves.Tls is null ? "nats" : "tls", endpoints.Leaves),
+            ("gateway", options.SuperCluster.Tls is null ? "nats" : "tls", endpoints.SuperCluster),
             ("cluster", options.Cluster?.Tls is null ? "nats" : "tls", endpoints.Cluster),
             ("websocket", options.WebSocket.Tls is null ? "ws" : "wss", endpoints.WebSocket),
             ("mqtt", options.Mqtt.Tls is null ? "mqtt" : "mqtts", endpoints.Mqtt),

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Records;
@@ -42,12 +41,5 @@ internal static class SubjectNames
         metadata?.Sum(static pair => Encoding.UTF8.GetByteCount(pair.Key) + Encoding.UTF8.GetByteCount(pair.Value)) ?? 0;
 
     /// <summary>The eight letters and digits that stand for a server's or an account's name in nats-server.</summary>
-    public static string Hash(string name) => string.Create(8, SHA256.HashData(Encoding.UTF8.GetBytes(name)), static (id, hash) =>
-    {
-        const string Characters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-        for (var i = 0; i < id.Length; i++)
-        {
-            id[i] = Characters[hash[i] % Characters.Length];
-        }
-    });
+    public static string Hash(string name) => NameHash.Of(name);
 }

@@ -32,6 +32,9 @@ internal sealed partial class MqttAccount : IDisposable
         _subscriptions =
         [
             account.Router.Subscribe(AccountStores.CopySubjects, Stores),
+            .. account.Router.HasClusters
+                ? [account.Router.Subscribe(AccountStores.CopySubjects, Stores, scope: InterestScope.OtherClusters)]
+                : (InternalSubscription[])[],
             .. Owners.Subjects.Select(subject => account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), Owners, scope: InterestScope.Cluster)),
         ];
         _ = Task.Run(() => SweepAsync(_stopping.Token));

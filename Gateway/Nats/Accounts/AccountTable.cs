@@ -140,7 +140,7 @@ public sealed class AccountTable : IStorageQuotas
     /// <returns>The accounts whose stream imports have changed, so that their clients must update their subscriptions.</returns>
     public IReadOnlyCollection<Account> Apply(GatewayOptions options, IEnumerable<AccountOptions>? signed = null)
     {
-        ClusterName = options.Cluster?.Name;
+        ClusterName = options.SuperCluster.IsUsed ? options.SuperCluster.Name : options.Cluster?.Name;
         _options = options;
         System = GetOrAdd(options.SystemAccount);
         var configured = (signed ?? options.Accounts).ToDictionary(account => GetOrAdd(account.Name));

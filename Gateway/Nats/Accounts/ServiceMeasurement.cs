@@ -73,7 +73,7 @@ internal sealed class ServiceMeasurement
     public void Complete(IPublisher? responder)
     {
         var elapsed = GoFormat.Nanoseconds(Moment.Now(_accounts.Time) - _begun);
-        if (responder is not { Kind: ConnectionKind.Route })
+        if (responder is not { Kind: ConnectionKind.Route or ConnectionKind.SuperCluster })
         {
             var from = responder?.Details is { } client ? RequestInfo.Of(client, _accounts) : null;
             Tell(elapsed, from, elapsed - (from?.Rtt ?? 0), system: 0);

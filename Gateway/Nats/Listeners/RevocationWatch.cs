@@ -48,7 +48,7 @@ internal sealed partial class RevocationWatch(
     private Task<X509Certificate2?> AskAsync() => Task.Run(() =>
     {
         var now = settings.Now;
-        TlsHandshake?[] handshakes = [now.Tls, now.WebSocketTls, now.MqttTls, now.RouteTls, now.LeafTls, now.DashboardTls];
+        TlsHandshake?[] handshakes = [now.Tls, now.WebSocketTls, now.MqttTls, now.RouteTls, now.LeafTls, now.SuperClusterTls, now.DashboardTls];
         foreach (var (certificate, others) in handshakes.SelectMany(static tls => tls?.Stapled ?? []))
         {
             switch (Revocation.IsRevoked(certificate, others, Timeout))

@@ -37,6 +37,9 @@ internal static class TlsListener
         listener.UseTls("route ", static settings => settings.RouteTls);
     }
 
+    /// <summary>TLS for other clusters: the handshake comes first.</summary>
+    public static void UseTlsOfSuperCluster(this ListenOptions listener) => listener.UseTls("gateway ", static settings => settings.SuperClusterTls);
+
     /// <summary>TLS for leaves: INFO in plaintext, then the handshake, unless the options say otherwise.</summary>
     public static void UseTlsOfLeaves(this ListenOptions listener)
     {

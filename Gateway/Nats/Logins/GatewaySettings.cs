@@ -7,6 +7,9 @@ namespace Bayou.Gateway.Logins;
 /// <summary>An immutable snapshot of the server's options and the objects built from them. Replaced as a whole.</summary>
 public sealed record GatewaySettings
 {
+    /// <summary>TLS for the lines to those clusters that have a block of their own.</summary>
+    private readonly Dictionary<string, TlsHandshake> _clusterTls;
+
     private GatewaySettings(GatewayOptions options, ClientAuthenticators authenticators, OperatorAccounts? accounts = null)
     {
         Accounts = accounts;
@@ -19,6 +22,13 @@ public sealed record GatewaySettings
         DashboardTls = options.DashboardTls is { } dashboard ? new TlsHandshake(dashboard, cluster: null, options.Ocsp) : null;
         MonitoringTls = options.IsMonitoringEncrypted ? Tls?.ForAnybody() : null;
         RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
+
+        // Certificates name the servers of other clusters as they name those on routes: by the user, or by a configured host.
+        var others = options.SuperCluster;
+        var known = new ClusterOptions { User = others.User, Routes = [.. others.Clusters.SelectMany(static other => other.Urls)] };
+        SuperClusterTls = others is { IsUsed: true, Tls: { } lines } ? new TlsHandshake(lines with { VerifyClients = true }, known, options.Ocsp) : null;
+        _clusterTls = others.Clusters.Where(other => others.IsUsed && other.Tls is not null)
+            .ToDictionary(static other => other.Name, other => new TlsHandshake(other.Tls!, known, options.Ocsp), StringComparer.Ordinal);
     }
 
     /// <summary>The options. In operator mode, <see cref="Accounts"/> are the accounts that the operator has signed.</summary>
@@ -44,6 +54,9 @@ public sealed record GatewaySettings
 
     /// <summary>TLS for the port of leaves; null for no encryption.</summary>
     internal TlsHandshake? LeafTls { get; }
+
+    /// <summary>TLS for the port of other clusters; null for no encryption.</summary>
+    internal TlsHandshake? SuperClusterTls { get; }
 
     /// <summary>TLS for the dashboard; null for no encryption.</summary>
     internal TlsHandshake? DashboardTls { get; }
@@ -89,6 +102,9 @@ public sealed record GatewaySettings
         {
             Version = Version + 1,
         };
+
+    /// <summary>TLS for the line to a cluster; null for no encryption.</summary>
+    internal TlsHandshake? FindClusterTls(string cluster) => _clusterTls.GetValueOrDefault(cluster) ?? SuperClusterTls;
 
     /// <summary>A copy of these settings with new operator accounts.</summary>
     internal GatewaySettings With(OperatorAccounts accounts)

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Permissions;
 /// <param name="hasDialed">
 /// Whether this server has dialed, and so may send such answers beyond its allow list. The other way round they could be those of any account.
 /// </param>
-internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, LeafFence fence, bool hasDialed)
+internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, PeerFence fence, bool hasDialed)
 {
     private readonly SubscribeRules? _sent = sent.AreUnrestricted ? null : new SubscribeRules(sent);
     private readonly bool _hasAllowList = sent.Allow.Count > 0;
@@ -53,22 +53,4 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
         !fence.KeptOut.Cover(pattern) && (IsServiceReply(pattern) || (_allowed?.Overlap(pattern) is not false && !_denied.Cover(pattern)));
 
     private static bool IsServiceReply(ReadOnlySpan<byte> subject) => subject.StartsWith("_R_."u8);
-}
-
-/// <summary>The subjects of the services that both ends of a leaf connection may have, so that a client is answered by one of them only.</summary>
-/// <param name="keptIn">Messages that do not go to the other server.</param>
-/// <param name="keptOut">Messages that are not taken from it.</param>
-internal sealed class LeafFence(IReadOnlyList<string> keptIn, IReadOnlyList<string> keptOut)
-{
-    private readonly bool _areAllReserved = keptOut.All(static pattern => pattern[0] is '$' or '_');
-
-    public SubjectPatterns KeptIn { get; } = new(keptIn);
-
-    public SubjectPatterns KeptOut { get; } = new(keptOut);
-
-    /// <summary>Messages that go to the other server only from an outbox.</summary>
-    public SubjectPatterns Forwarded { get; init; } = new([]);
-
-    /// <summary>Spares most messages the search: false if no pattern begins like their subject.</summary>
-    public bool MayKeepOut(byte first) => first is (byte)'$' or (byte)'_' || !_areAllReserved;
 }

@@ -31,6 +31,7 @@ public enum ClosedReason
     DuplicateLeaf,
     MinimumVersionRequired,
     ClusterNamesIdentical,
+    WrongGateway,
 }
 
 /// <summary>Closed reasons as <c>/connz</c> writes them.</summary>
@@ -66,6 +67,7 @@ internal static class ClosedReasons
         ClosedReason.DuplicateLeaf => "Duplicate Remote LeafNode Connection",
         ClosedReason.MinimumVersionRequired => "Minimum Version Required",
         ClosedReason.ClusterNamesIdentical => "Cluster Names Identical",
+        ClosedReason.WrongGateway => "Wrong Gateway",
         _ => throw new ArgumentOutOfRangeException(nameof(reason)),
     };
 }

@@ -13,4 +13,7 @@ public enum ConnectionKind
 
     /// <summary>A server of another system, joined in one account: a leaf node of this server, or its hub.</summary>
     Leaf,
+
+    /// <summary>A server of another cluster of the super-cluster. nats-server calls such a connection a gateway.</summary>
+    SuperCluster,
 }

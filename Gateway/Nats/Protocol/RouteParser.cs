@@ -15,7 +15,7 @@ namespace Bayou.Gateway.Protocol;
 /// RMSG account subject + reply queue ... n              payload \r\n
 /// RMSG account subject | queue ... n                    payload \r\n
 /// HMSG (as RMSG, but) ... h n                           headers payload \r\n
-/// A+ account, A- account                                for super-clusters; without meaning here
+/// A+ account, A- account                                between clusters; they add nothing to RS+ and RS-
 /// LS+ origin account subject [queue weight]             for a leaf cluster behind the sender
 /// LS- [origin] account subject [queue]
 /// LMSG origin (as HMSG)                                 h may be 0

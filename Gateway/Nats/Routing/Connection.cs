@@ -22,6 +22,7 @@ public abstract class Connection : IPublisher
     private static readonly SenderHeader Guest = new("client", AccountNames.Global);
     private static readonly SenderHeader OfRoute = new("route");
     private static readonly SenderHeader OfUplink = new("uplink");
+    private static readonly SenderHeader OfCluster = new("gateway");
 
     private readonly Lock _gate = new();
     private readonly IConnectionTransport _transport;
@@ -37,7 +38,7 @@ public abstract class Connection : IPublisher
         _transport = transport;
         Outbound = outbound;
         Statistics = statistics;
-        Sender = kind == ConnectionKind.Client ? Guest : kind == ConnectionKind.Uplink ? OfUplink : OfRoute;
+        Sender = kind switch { ConnectionKind.Client => Guest, ConnectionKind.Uplink => OfUplink, ConnectionKind.SuperCluster => OfCluster, _ => OfRoute };
         Dispatcher = router.CreateDispatcher(isOfClient: kind is ConnectionKind.Client or ConnectionKind.Leaf);
     }
 

@@ -1,3 +1,5 @@
+using Bayou.Gateway.Protocol;
+
 namespace Bayou.Gateway.Routing;
 
 /// <summary>Numbers the connections of all kinds, and adds up the traffic of those to other servers. Any thread.</summary>
@@ -5,8 +7,7 @@ internal sealed class ConnectionLedger
 {
     private readonly Lock _gate = new();
     private readonly HashSet<Peer> _open = [];
-    private ConnectionTotals _closedTotals;
-    private ConnectionTotals _closedLeafTotals;
+    private readonly Dictionary<ConnectionKind, ConnectionTotals> _closed = [];
     private ulong _lastId;
 
     public ConnectionId NextId() => new(Interlocked.Increment(ref _lastId));
@@ -27,27 +28,19 @@ internal sealed class ConnectionLedger
         {
             if (_open.Remove(peer))
             {
-                _closedTotals = _closedTotals.Add(ConnectionTotals.Of(peer));
-                _closedLeafTotals = _closedLeafTotals.Add(peer is LeafPeer ? ConnectionTotals.Of(peer) : default);
+                _closed[peer.Kind] = _closed.GetValueOrDefault(peer.Kind).Add(ConnectionTotals.Of(peer));
             }
         }
     }
 
-    /// <summary>The part of <see cref="GetPeerTotals"/> that leaf connections have.</summary>
-    public ConnectionTotals GetLeafTotals()
+    /// <summary>The traffic of the peers of one kind, open and closed; or of all.</summary>
+    public ConnectionTotals GetPeerTotals(ConnectionKind? kind = null)
     {
         lock (_gate)
         {
-            return _open.OfType<LeafPeer>().Aggregate(_closedLeafTotals, static (sum, leaf) => sum.Add(ConnectionTotals.Of(leaf)));
-        }
-    }
-
-    /// <summary>The traffic of all peers, open and closed.</summary>
-    public ConnectionTotals GetPeerTotals()
-    {
-        lock (_gate)
-        {
-            return _open.Aggregate(_closedTotals, static (sum, peer) => sum.Add(ConnectionTotals.Of(peer)));
+            return _open.Where(peer => (kind ?? peer.Kind) == peer.Kind).Select(ConnectionTotals.Of)
+                .Concat(_closed.Where(closed => (kind ?? closed.Key) == closed.Key).Select(static closed => closed.Value))
+                .Aggregate(default(ConnectionTotals), static (sum, totals) => sum.Add(totals));
         }
     }
 }

@@ -14,6 +14,7 @@ internal static class Forwarding
     private const int Routes = 1 << (int)ConnectionKind.Route;
     private const int Uplinks = 1 << (int)ConnectionKind.Uplink;
     private const int Leaves = 1 << (int)ConnectionKind.Leaf;
+    private const int Clusters = 1 << (int)ConnectionKind.SuperCluster;
 
     /// <summary>Whether a message that came over one kind of connection goes on to a peer of another.</summary>
     public static bool Allows(ConnectionKind from, ConnectionKind to) => (TargetsOf(from) & (1 << (int)to)) != 0;
@@ -24,13 +25,16 @@ internal static class Forwarding
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int TargetsOf(ConnectionKind from) => from switch
     {
-        ConnectionKind.Client => Routes | Uplinks | Leaves,
+        ConnectionKind.Client => Routes | Uplinks | Leaves | Clusters,
 
         // The servers of a cluster are all connected, so the publisher's server has reached every one that wants the message.
         ConnectionKind.Route => Leaves,
 
         // Peer.ForwardsTo narrows both rows: a server of a cluster usually has its own connection to a hub.
-        ConnectionKind.Leaf => Routes | Leaves,
+        ConnectionKind.Leaf => Routes | Leaves | Clusters,
+
+        // The publisher's server has a line to every cluster, and reaches one server of each.
+        ConnectionKind.SuperCluster => Routes | Leaves,
 
         // The NATS system has its own ways to its other subscribers.
         ConnectionKind.Uplink => NoPeers,

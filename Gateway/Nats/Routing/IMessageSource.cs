@@ -17,6 +17,9 @@ internal interface IMessageSource
     /// <summary>The leaf cluster that the message came from, and does not go back to; empty for none.</summary>
     ReadOnlySpan<byte> Origin { get; }
 
+    /// <summary>The reply subject with its way in front, as routes get it; empty for none. See <see cref="ReplyWays"/>.</summary>
+    ReadOnlySpan<byte> Way { get; }
+
     bool Reaches(Peer peer);
 
     /// <summary>Whether this server is to pick a member of the group.</summary>
@@ -34,6 +37,8 @@ internal readonly struct LocalSource : IMessageSource
 
     public ReadOnlySpan<byte> Origin => default;
 
+    public ReadOnlySpan<byte> Way => default;
+
     public bool Reaches(Peer peer) => Forwarding.Allows(ConnectionKind.Client, peer.Kind);
 
     public bool Reaches(QueueGroupMatch group) => true;
@@ -49,6 +54,8 @@ internal readonly struct MappedLeafSource(Peer sender) : IMessageSource
     public bool ReachesRoutes => true;
 
     public ReadOnlySpan<byte> Origin => sender.Origin;
+
+    public ReadOnlySpan<byte> Way => default;
 
     public bool Reaches(Peer peer) => !peer.IsOf(Origin);
 
@@ -71,6 +78,8 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
 
     public ReadOnlySpan<byte> Origin { get; } = origin;
 
+    public ReadOnlySpan<byte> Way => default;
+
     public bool Reaches(Peer peer) => sender.ForwardsTo(peer) && !peer.IsOf(Origin);
 
     public bool Reaches(QueueGroupMatch group) => !_queueGroups.IsEmpty && HasWord(_queueGroups, group.Name);
@@ -81,7 +90,7 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
             ? HasWord(_queueGroups, group)
             : sender.IsIn(subscription.Scope);
 
-    private static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
+    public static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
     {
         foreach (var range in words.SplitAny((byte)' ', (byte)'\t'))
         {
@@ -93,4 +102,46 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
 
         return false;
     }
+}
+
+/// <summary>A server of another cluster.</summary>
+/// <param name="line">The connection over which the message came.</param>
+/// <param name="queueGroups">Names of the queue groups that the sender has left to this cluster, separated by blanks.</param>
+/// <param name="way">The reply subject with its way; empty if it has none.</param>
+internal readonly ref struct ClusterSource(ClusterPeer line, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> way) : IMessageSource
+{
+    private readonly ReadOnlySpan<byte> _queueGroups = queueGroups;
+
+    public bool LeavesServer => true;
+
+    public bool ReachesRoutes => true;
+
+    public ReadOnlySpan<byte> Origin => default;
+
+    public ReadOnlySpan<byte> Way { get; } = way;
+
+    public bool Reaches(Peer peer) => line.ForwardsTo(peer);
+
+    public bool Reaches(QueueGroupMatch group) => !_queueGroups.IsEmpty && PeerSource.HasWord(_queueGroups, group.Name);
+
+    public bool Reaches(InternalSubscription subscription) => line.IsIn(subscription.Scope);
+}
+
+/// <summary>The end of a reply's way. No other server has seen the answer, so it goes on like a client's message, but past imports and mappings.</summary>
+/// <param name="isOfService">Whether it answers an imported service, and so is for this server alone.</param>
+internal readonly struct AnswerSource(bool isOfService) : IMessageSource
+{
+    public bool LeavesServer => true;
+
+    public bool ReachesRoutes => true;
+
+    public ReadOnlySpan<byte> Origin => default;
+
+    public ReadOnlySpan<byte> Way => default;
+
+    public bool Reaches(Peer peer) => !isOfService || peer.Kind != ConnectionKind.SuperCluster;
+
+    public bool Reaches(QueueGroupMatch group) => true;
+
+    public bool Reaches(InternalSubscription subscription) => subscription.Scope is InterestScope.Cluster or InterestScope.ThisServer;
 }

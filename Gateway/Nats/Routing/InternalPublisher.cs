@@ -7,6 +7,7 @@ namespace Bayou.Gateway.Routing;
 public sealed class InternalPublisher
 {
     private const int MaxSizeDigits = 10;
+    private const int MaxStackBytes = 512;
     private readonly MessageDispatcher _dispatcher;
     private readonly Uplink? _uplink;
 
@@ -51,9 +52,21 @@ public sealed class InternalPublisher
     public PublishOutcome Publish(in PublishedMessage unmeasured)
     {
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
-        Utf8Formatter.TryFormat(unmeasured.Headers.Length + unmeasured.Payload.Length, digits, out var totalCount);
-        Utf8Formatter.TryFormat(unmeasured.Headers.Length, digits[totalCount..], out var headerCount);
-        return Send(unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]));
+        return Send(Measure(unmeasured, digits));
+    }
+
+    /// <summary>
+    /// Queues a message for one other Bayou cluster, where it reaches no subscription but the receiver of that address, which is one word. It has no receiver
+    /// if the line is full or closed. Call <see cref="Flush"/> afterwards.
+    /// </summary>
+    public PublishOutcome SendTo(ClusterPeer line, in PublishedMessage message, ReadOnlySpan<byte> address)
+    {
+        Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
+        var length = ClusterPeer.AddressPrefix.Length + address.Length;
+        var group = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+        ClusterPeer.AddressPrefix.CopyTo(group);
+        address.CopyTo(group[^address.Length..]);
+        return line.Admits(message) ? _dispatcher.SendTo(line, Measure(message, digits), group) : default;
     }
 
     /// <summary>Whether a message to this subject would go to another server.</summary>
@@ -61,6 +74,13 @@ public sealed class InternalPublisher
 
     /// <summary>Flushes every connection that got a message, once each.</summary>
     public void Flush() => _dispatcher.Flush();
+
+    private static PublishedMessage Measure(scoped in PublishedMessage unmeasured, Span<byte> digits)
+    {
+        Utf8Formatter.TryFormat(unmeasured.Headers.Length + unmeasured.Payload.Length, digits, out var totalCount);
+        Utf8Formatter.TryFormat(unmeasured.Headers.Length, digits[totalCount..], out var headerCount);
+        return unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]);
+    }
 
     private PublishOutcome Send(in PublishedMessage message) =>
         _uplink is null ? _dispatcher.Dispatch(message) : _dispatcher.Send(message, _uplink.Connection);

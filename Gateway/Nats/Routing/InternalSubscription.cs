@@ -99,6 +99,9 @@ public enum InterestScope
     /// <summary>Messages of this server's own clients, and of the clients of its standbys: the other Bayou servers with this cluster id.</summary>
     WithStandbys,
 
-    /// <summary>Messages of every client of the cluster, as for a client's subscription.</summary>
+    /// <summary>Messages of every client of the cluster and of its super-cluster, as for a client's subscription.</summary>
     Cluster,
+
+    /// <summary>Messages of this server's own clients, and those that enter the cluster here from another cluster of its super-cluster.</summary>
+    OtherClusters,
 }

@@ -13,7 +13,8 @@ namespace Bayou.Gateway.Routing;
 /// pool.
 /// </remarks>
 /// <param name="hasLeaves">Whether the server may have leaf connections. Without them, the interest that only they would hear of is not counted.</param>
-internal sealed class LocalInterest(bool hasLeaves = false)
+/// <param name="ways">The ways of replies in a super-cluster; null outside one.</param>
+internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = null)
 {
     /// <summary>Parts of this server that serve its own clients, and also foreign servers' clients if this server was chosen for them.</summary>
     private static readonly InterestSource OwnServices = new(InterestScope.ThisServer);
@@ -26,10 +27,15 @@ internal sealed class LocalInterest(bool hasLeaves = false)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], InterestTable> _accounts = new(Utf8KeyComparer.Instance);
+
+    /// <summary>The peers that hear of all accounts: routes, and the lines that other clusters have dialed.</summary>
     private readonly List<Peer> _routes = [];
+
     private readonly Dictionary<byte[], List<Peer>> _leaves = new(Utf8KeyComparer.Instance);
 
     public bool HasLeaves => hasLeaves;
+
+    public ReplyWays? Ways => ways;
 
     public void Add(byte[] account, Subscription subscription) => Change(account, subscription, delta: 1);
 
@@ -61,6 +67,7 @@ internal sealed class LocalInterest(bool hasLeaves = false)
             (peer is LeafPeer leaf ? CollectionsMarshal.GetValueRefOrAddDefault(_leaves, leaf.Router.Account, out _) ??= [] : _routes).Add(peer);
             foreach (var (account, table) in TablesOf(peer))
             {
+                Open(peer, account);
                 foreach (var interest in table.All)
                 {
                     Tell(peer, account, table, interest, label: null, delta: null);
@@ -148,7 +155,7 @@ internal sealed class LocalInterest(bool hasLeaves = false)
         InternalSubscription { Scope: InterestScope.Expected or InterestScope.Unannounced } => null,
         InternalSubscription { Scope: InterestScope.OwnClients } => hasLeaves ? LeafServices : null,
         InternalSubscription own => new(own.Scope),
-        PeerSubscription remote => hasLeaves
+        PeerSubscription remote => hasLeaves || (ways is not null && remote.Peer is not ClusterPeer)
             ? new(InterestScope.Cluster, remote.Peer) { Origin = remote.Origin, IsOfMark = LoopMarks.IsMark(remote.Subject) }
             : null,
         _ => new(InterestScope.Cluster),
@@ -164,6 +171,10 @@ internal sealed class LocalInterest(bool hasLeaves = false)
             if (!_accounts.TryGetValue(account, out var table))
             {
                 _accounts[account] = table = new InterestTable();
+                foreach (var peer in _routes)
+                {
+                    Open(peer, account);
+                }
             }
 
             table.Change(interest, source, delta);
@@ -204,8 +215,8 @@ internal sealed class LocalInterest(bool hasLeaves = false)
     /// <summary>Announces interest that has changed by <paramref name="delta"/>; null for a peer that has heard of none yet.</summary>
     private static void Tell(Peer peer, byte[] account, InterestTable table, Interest interest, byte[]? label, int? delta)
     {
-        // Plain interest changes with its first subscription and its last.
-        var isPlain = interest.QueueGroup is null;
+        // Plain interest changes with its first subscription and its last. So does that of a queue group for other clusters, which do not share its load.
+        var isPlain = interest.QueueGroup is null || peer.Kind == ConnectionKind.SuperCluster;
         var weight = isPlain ? table.WeightFor(peer, interest, label, enough: Math.Max(delta ?? 0, 0) + 1) : table.WeightFor(peer, interest, label);
         var isChange = delta is null ? weight > 0 : !isPlain || weight == Math.Max(delta.Value, 0);
         if (isChange)
@@ -214,9 +225,14 @@ internal sealed class LocalInterest(bool hasLeaves = false)
         }
     }
 
-    private static void Send(Peer peer, byte[] account, Interest interest, byte[]? label, int weight)
+    private static void Open(Peer peer, byte[] account) => Send(peer, (peer as ClusterPeer)?.OpeningOf(account));
+
+    private static void Send(Peer peer, byte[] account, Interest interest, byte[]? label, int weight) =>
+        Send(peer, LineFor(peer, account, interest, label, weight));
+
+    private static void Send(Peer peer, byte[]? line)
     {
-        if (LineFor(peer, account, interest, label, weight) is not { } line)
+        if (line is null)
         {
             return;
         }
@@ -241,6 +257,11 @@ internal sealed class LocalInterest(bool hasLeaves = false)
         {
             return !LoopMarks.IsMark(subject) && !leaf.Subjects.MayAnnounce(subject) ? null
                 : LeafWriter.InterestLine(subject, label ?? queueGroup, label is null ? weight : Math.Min(weight, 1));
+        }
+
+        if (peer is ClusterPeer cluster)
+        {
+            return cluster.Fence.KeptOut.Cover(subject) ? null : RouteWriter.InterestLine(account, subject, queueGroup, Math.Min(weight, 1));
         }
 
         return peer.Rules?.Publish.Allow(subject) is false ? null

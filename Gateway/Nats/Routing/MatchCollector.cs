@@ -12,17 +12,19 @@ internal sealed class MatchCollector
     private readonly List<PeerSubscription> _forwarded = [];
     private readonly HashSet<(Peer Peer, StreamImport? Import)> _reached = [];
     private readonly List<LeafPeer> _leaves = [];
+    private readonly List<ClusterPeer> _clusters = [];
     private readonly Dictionary<byte[], (List<ClientSubscription> Members, List<PeerSubscription> Remotes)> _queueGroups = new(Utf8KeyComparer.Instance);
 
     private byte[] _subject = [];
     private bool _hasSubscriber;
     private bool _isAwaited;
     private int _openBytes;
+    private int _since;
 
     /// <summary>Forgets the last match.</summary>
     public void Begin(byte[] subject)
     {
-        (_subject, _hasSubscriber, _isAwaited, _openBytes) = (subject, false, false, subject.Length);
+        (_subject, _hasSubscriber, _isAwaited, _openBytes, _since) = (subject, false, false, subject.Length, 0);
         _plain.Clear();
         _internals.Clear();
         _peers.Clear();
@@ -30,6 +32,7 @@ internal sealed class MatchCollector
         _forwarded.Clear();
         _reached.Clear();
         _leaves.Clear();
+        _clusters.Clear();
         _queueGroups.Clear();
     }
 
@@ -49,6 +52,7 @@ internal sealed class MatchCollector
             Note(receiver);
         }
 
+        _since = Math.Max(_since, subscriptions[0].Since);
         _internals.AddRange(subscriptions);
     }
 
@@ -96,7 +100,7 @@ internal sealed class MatchCollector
     {
         // Predicates and the permissions of peers look at the whole subject.
         var isOpen = MatchResult.CanBeOpen(_subject.AsSpan(^_openBytes..)) && !_internals.Exists(static own => own.Predicate is not null)
-            && !DoLeavesDistinguish();
+            && !DoPeersDistinguish();
         _internals.RemoveAll(own => own.Predicate is { } predicate && !predicate(_subject));
         foreach ((_, var remotes) in _queueGroups.Values)
         {
@@ -107,8 +111,10 @@ internal sealed class MatchCollector
 
         QueueGroupMatch[] groups = [.. _queueGroups.Select(group => new QueueGroupMatch(
             group.Key, [.. group.Value.Members], [.. group.Value.Remotes], group.Value.Members.Exists(IsExact) || group.Value.Remotes.Exists(IsExact)))];
-        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited, [.. _shadows])
+        var way = _internals.Find(static own => own.Forwarder is ReplyWay);
+        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited, [.. _shadows], way)
         {
+            Since = _since,
             OpenBytes = isOpen ? _openBytes : 0,
             Generation = generation,
             Forwarded = [.. _forwarded],
@@ -120,6 +126,7 @@ internal sealed class MatchCollector
     {
         _hasSubscriber |= subscription.QueueGroup is null && IsExact(subscription);
         _isAwaited |= !SubjectRules.BeginsWithWildcard(subscription.Subject);
+        _since = Math.Max(_since, subscription.Since);
     }
 
     private bool IsExact(Subscription subscription) => subscription.Subject.AsSpan().SequenceEqual(_subject);
@@ -144,6 +151,14 @@ internal sealed class MatchCollector
                 return false;
             }
         }
+        else if (subscription.Peer is ClusterPeer cluster)
+        {
+            _clusters.Add(cluster);
+            if (cluster.Fence.KeptIn.Match(_subject))
+            {
+                return false;
+            }
+        }
         else if (subscription.Peer.Rules?.Subscribe.Denied.Match(_subject) is true)
         {
             return false;
@@ -153,15 +168,15 @@ internal sealed class MatchCollector
         return true;
     }
 
-    /// <summary>Whether the rules of a leaf connection look at the tokens that the tree has left open.</summary>
-    private bool DoLeavesDistinguish()
+    /// <summary>Whether the rules of a leaf connection, or of a line to another cluster, look at the tokens that the tree has left open.</summary>
+    private bool DoPeersDistinguish()
     {
-        if (_leaves.Count == 0 || _openBytes == 0)
+        if (_leaves.Count + _clusters.Count == 0 || _openBytes == 0)
         {
             return false;
         }
 
         byte[] alike = [.. _subject.AsSpan(..^_openBytes), (byte)'>'];
-        return _leaves.Exists(leaf => leaf.Subjects.Distinguishes(alike));
+        return _leaves.Exists(leaf => leaf.Subjects.Distinguishes(alike)) || _clusters.Exists(cluster => cluster.Fence.KeptIn.Overlap(alike));
     }
 }

@@ -6,7 +6,7 @@ namespace Bayou.Gateway.Routing;
 internal sealed class MatchResult(
     byte[] subject, ClientSubscription[] plain, QueueGroupMatch[] queueGroups, InternalSubscription[] internals, Peer[] peers,
     bool hasSubscriber = false, bool isAwaited = false,
-    PeerSubscription[]? shadows = null)
+    PeerSubscription[]? shadows = null, InternalSubscription? way = null)
 {
     public byte[] Subject { get; } = subject;
 
@@ -40,6 +40,15 @@ internal sealed class MatchResult(
     public bool IsAwaited { get; } = isAwaited;
 
     public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0);
+
+    /// <summary>The one of <see cref="Internals"/> that takes an answer to another cluster, in the place of all other receivers; null for none.</summary>
+    public InternalSubscription? Way { get; } = way;
+
+    /// <summary>Whether there is no receiver, or a <see cref="Way"/>. One test for both, so that the second costs other messages nothing.</summary>
+    public bool IsUnusual { get; } = way is not null || plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0) == 0;
+
+    /// <summary>The latest <see cref="Subscription.Since"/> among the patterns that match.</summary>
+    public int Since { get; init; }
 
     /// <summary>
     /// Whether a client, on this server or another one, has subscribed to exactly this subject; as a member of <paramref name="queueGroup"/>, if there is one.
@@ -92,5 +101,5 @@ internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members,
     public bool HasSubscriber { get; } = hasSubscriber;
 
     /// <summary>Number of members that are clients of other servers of the cluster.</summary>
-    public long ClusterWeight { get; } = remotes.Sum(static remote => remote.Origin is null ? (long)remote.Weight : 0);
+    public long ClusterWeight { get; } = remotes.Sum(static remote => remote is { Origin: null, Peer: not ClusterPeer } ? (long)remote.Weight : 0);
 }

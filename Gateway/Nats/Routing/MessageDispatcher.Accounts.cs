@@ -26,6 +26,9 @@ internal sealed partial class MessageDispatcher
     /// <summary>The name of the account in which messages are dispatched.</summary>
     public ReadOnlySpan<byte> Account => _account;
 
+    /// <summary>The router of that account.</summary>
+    public SubjectRouter Router => _router;
+
     /// <summary>Gets the subject to which a mapping sends a message, for a publisher that must know it; null for all others.</summary>
     public IBufferWriter<byte>? MappedTo { get; set; }
 

@@ -51,15 +51,7 @@ internal sealed partial class MessageDispatcher
             return;
         }
 
-        // A consumer waits for its own receiver, however slow. A client would hold up all its other receivers too.
-        if (message.Publisher is not null && leaf.IsLeftBehind)
-        {
-            tally.ReceiverCount++;
-        }
-        else
-        {
-            tally.Add(leaf);
-        }
+        tally.Add(leaf, message);
     }
 
     /// <summary>Queues a message for a leaf in an account that imports it. A trace ends here, or the leaf would publish events in that account.</summary>

@@ -12,11 +12,12 @@ internal sealed partial class MessageDispatcher
     private bool DrawsLocalMember(QueueGroupMatch group) =>
         group.ClusterWeight == 0 || NextRandom() % (ulong)(group.Members.Length + group.ClusterWeight) < (ulong)group.Members.Length;
 
-    /// <summary>Leaves a queue group to another server: to one with members in this cluster, or else to one that leads to members beyond a leaf.</summary>
+    /// <summary>Leaves a queue group to another server: one with members in this cluster, else one that leads to a leaf, else the nearest cluster.</summary>
     private void ChooseRemote<TSource>(QueueGroupMatch group, TSource source, bool isImported)
         where TSource : struct, IMessageSource, allows ref struct
     {
-        if ((Draw(group.Remotes, source, isImported, isBeyondLeaf: false) ?? Draw(group.Remotes, source, isImported, isBeyondLeaf: true)) is { } chosen)
+        if ((Draw(group.Remotes, source, isImported, isBeyondLeaf: false) ?? Draw(group.Remotes, source, isImported, isBeyondLeaf: true)
+            ?? FindNearest(group.Remotes, source)) is { } chosen)
         {
             _targets.Add(chosen.Peer.Target, chosen.Import, group.Name);
         }
@@ -30,7 +31,7 @@ internal sealed partial class MessageDispatcher
         ulong total = 0;
         foreach (var remote in remotes)
         {
-            if (remote.Origin is not null != isBeyondLeaf || !source.Reaches(remote.Peer)
+            if (remote.Origin is not null != isBeyondLeaf || remote.Peer.Kind == ConnectionKind.SuperCluster || !source.Reaches(remote.Peer)
                 || (isBeyondLeaf && (source.Origin.SequenceEqual(remote.Origin) || (isImported && remote.Import is not null))))
             {
                 continue;
@@ -56,7 +57,7 @@ internal sealed partial class MessageDispatcher
         {
             if (source.Reaches(peer) && (_targets.Count == 0 || !_targets.Contains(peer.Target, import: null)))
             {
-                Relay<TTracing>(peer.Target, source.Origin, message, queueGroups: default, plainSizeDigits, ref tally);
+                Relay<TSource, TTracing>(peer.Target, source, message, queueGroups: default, plainSizeDigits, ref tally);
             }
         }
 
@@ -76,11 +77,27 @@ internal sealed partial class MessageDispatcher
             }
             else
             {
-                Relay<TTracing>(_targets.Peer(i), source.Origin, message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
+                Relay<TSource, TTracing>(_targets.Peer(i), source, message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
             }
         }
 
         _targets.Clear();
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Relay<TSource, TTracing>(
+        Peer peer, TSource source, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TSource : struct, IMessageSource, allows ref struct
+        where TTracing : struct, ITracing
+    {
+        if (!source.Way.IsEmpty && peer.ServerHash is not null)
+        {
+            RelayWithWay<TTracing>(peer, source.Way, message, queueGroups, plainSizeDigits, ref tally);
+        }
+        else
+        {
+            Relay<TTracing>(peer, source.Origin, message, queueGroups, plainSizeDigits, ref tally);
+        }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -102,7 +119,7 @@ internal sealed partial class MessageDispatcher
         }
     }
 
-    /// <summary>Queues a message for a route or the uplink, in the format of its kind.</summary>
+    /// <summary>Queues a message for a route, the uplink or another cluster, in the format of its kind.</summary>
     private void Relay(Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
         var withHeaders = !message.Headers.IsEmpty && peer.TakesHeaders;
@@ -117,6 +134,9 @@ internal sealed partial class MessageDispatcher
                 var forUplink = default(UplinkEncoder);
                 result = peer.Outbound.Append(message, ref forUplink);
                 break;
+            case ConnectionKind.SuperCluster:
+                RelayToCluster((ClusterPeer)peer, message, queueGroups, plainSizeDigits, ref tally);
+                return;
             default:
                 throw new UnreachableException();
         }

@@ -72,9 +72,9 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         where TTracing : struct, ITracing
     {
         var match = _cache.Get(_tree, message.Subject);
-        if (match.FanOut == 0)
+        if (match.IsUnusual && (match.Way is not { } way || source.Reaches(way)))
         {
-            return default;
+            return match.Way is null || Trace is { IsProbe: true } ? default : match.Way.Forwarder!.Forward(message, this);
         }
 
         Span<byte> digits = stackalloc byte[MaxSizeDigits];
@@ -293,6 +293,19 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
 
             _mostPendingBytes = pendingBytes;
             MostPending = receiver;
+        }
+
+        /// <summary>Adds a peer that may be slow. A consumer waits for its own receiver, however slow. A client would hold up all its others too.</summary>
+        public void Add(PacedPeer receiver, in PublishedMessage message)
+        {
+            if (message.Publisher is not null && receiver.IsLeftBehind)
+            {
+                ReceiverCount++;
+            }
+            else
+            {
+                Add(receiver);
+            }
         }
 
         /// <summary>Adds the outcome of forwarding the message.</summary>

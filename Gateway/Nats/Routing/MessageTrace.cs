@@ -16,6 +16,7 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     private const int ClientKind = 0;
     private const int RouteKind = 1;
+    private const int GatewayKind = 2;
     private const int LeafKind = 4;
 
     private readonly List<TraceStep> _steps = [];
@@ -72,7 +73,13 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     private static TraceStep StepOf(string type, Connection connection) => new(type)
     {
-        Kind = connection.Kind switch { ConnectionKind.Route => RouteKind, ConnectionKind.Leaf => LeafKind, _ => ClientKind },
+        Kind = connection.Kind switch
+        {
+            ConnectionKind.Route => RouteKind,
+            ConnectionKind.SuperCluster => GatewayKind,
+            ConnectionKind.Leaf => LeafKind,
+            _ => ClientKind,
+        },
         Cid = connection.Id.Value,
         Name = connection.RemoteName,
     };

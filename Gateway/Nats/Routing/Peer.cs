@@ -58,6 +58,9 @@ public abstract class Peer : Connection
     /// <summary>Whether the interest on a route is kept apart by the leaf cluster behind it.</summary>
     internal bool TakesInterestByOrigin { get; private protected set; }
 
+    /// <summary>For a route whose server is part of a super-cluster: its id in the ways of replies. Null for other peers.</summary>
+    internal byte[]? ServerHash { get; private protected set; }
+
     /// <summary>Whether any other peer may get this one's messages. False on a server without leaves, whose routes then pay nothing for them.</summary>
     internal bool FeedsPeers { get; init; }
 
@@ -97,6 +100,8 @@ public abstract class Peer : Connection
     internal bool IsIn(InterestScope scope) => scope switch
     {
         InterestScope.Cluster => true,
+        InterestScope.OtherClusters => Kind == ConnectionKind.SuperCluster,
+        _ when Kind == ConnectionKind.SuperCluster => false,
         InterestScope.Expected => IsForeign,
         InterestScope.OwnClients or InterestScope.Unannounced => Kind == ConnectionKind.Leaf && IsServed,
         InterestScope.WithStandbys => !IsForeign,

@@ -129,6 +129,7 @@ internal sealed class PeerSubscriptions(Peer peer)
 
     private static void Begin(PeerSubscription subscription)
     {
+        subscription.Router.Stamp(subscription);
         subscription.Router.Tree.Insert(subscription);
         subscription.Router.PassOn(subscription, subscription.Count);
         subscription.Router.Watches.OnSubscribed(subscription.Subject);

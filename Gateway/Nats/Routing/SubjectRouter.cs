@@ -36,6 +36,9 @@ public sealed class SubjectRouter
     /// <summary>Whether the server may have leaf connections.</summary>
     public bool HasLeaves => _interest is { HasLeaves: true };
 
+    /// <summary>Whether the server is part of a super-cluster.</summary>
+    public bool HasClusters => Ways is not null;
+
     /// <summary>Whether messages can be sent to clients; false while the uplink is disconnected.</summary>
     public bool ReachesClients => _uplink is not { Connection: null };
 
@@ -49,6 +52,12 @@ public sealed class SubjectRouter
     internal object? Owner { get; set; }
 
     internal SubjectTree Tree { get; } = new();
+
+    /// <summary>Null outside a super-cluster.</summary>
+    internal ReplyWays? Ways => _interest?.Ways;
+
+    /// <summary>The latest <see cref="Subscription.Since"/> in the account.</summary>
+    internal int LastSubscribed { get; private set; }
 
     /// <summary>The streams that the account imports from other accounts.</summary>
     internal StreamImport[] StreamImports => _streamImports;
@@ -174,9 +183,26 @@ public sealed class SubjectRouter
     /// <summary>Adds an internal or client subscription. It is announced to other servers only once it can receive messages.</summary>
     public void Add(Subscription subscription)
     {
+        Stamp(subscription);
         Tree.Insert(subscription);
         Announce(subscription);
         Watches.OnSubscribed(subscription.Subject);
+    }
+
+    /// <summary>Adds a subscription that stands in for interest of another cluster, and so is not young here.</summary>
+    internal void AddStandIn(InternalSubscription subscription)
+    {
+        Tree.Insert(subscription);
+        Announce(subscription);
+    }
+
+    /// <summary>Notes when a subscription of this cluster begins, if other clusters are to hear of it.</summary>
+    internal void Stamp(Subscription subscription)
+    {
+        if (Ways is { } ways && subscription is not PeerSubscription { Peer: ClusterPeer })
+        {
+            LastSubscribed = subscription.Since = ways.Now;
+        }
     }
 
     /// <summary>

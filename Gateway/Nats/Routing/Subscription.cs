@@ -15,6 +15,9 @@ public abstract class Subscription
     /// <summary>Name of the queue group; null for a plain subscription.</summary>
     internal byte[]? QueueGroup { get; }
 
+    /// <summary>When the subscription began, by <see cref="ReplyWays.Now"/>; 0 outside a super-cluster, and for the interest of other clusters.</summary>
+    internal int Since { get; set; }
+
     /// <summary>Whether the subscription is in the subject tree. Guarded by the tree's lock.</summary>
     internal bool IsInTree { get; set; }
 }

@@ -10,30 +10,16 @@ namespace Bayou.Gateway.Routing;
 /// </summary>
 internal sealed class SuperClusterReplies(LeafPeer leaf)
 {
-    /// <summary>Length of <c>_GR_.cluster.server.</c>, with two hashes of six characters.</summary>
-    private const int PrefixBytes = 19;
-
-    /// <summary>Requests that are remembered; the oldest are forgotten first.</summary>
-    private const int MaxCount = 16 * 1024;
-
-    /// <summary>Time in which the interest follows its request.</summary>
-    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(2);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], byte[]> _ways = new(Utf8KeyComparer.Instance);
     private readonly Queue<(byte[] Subject, TimeSpan Since)> _oldestFirst = new();
 
     public bool IsEmpty => _ways.Count == 0;
 
-    /// <summary>Whether a subject is one by which the servers of a super-cluster send replies to each other.</summary>
-    public static bool IsWay(ReadOnlySpan<byte> subject) => subject.StartsWith("_GR_."u8) || subject.StartsWith("$GR."u8);
-
-    public static bool HasWay(ReadOnlySpan<byte> replyTo) => replyTo.Length > PrefixBytes && replyTo.StartsWith("_GR_."u8);
-
     /// <summary>Takes the way off a reply subject, and remembers it if it is needed. On the connection's read loop only.</summary>
     public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> replyTo, TimeSpan now)
     {
-        var rest = replyTo[PrefixBytes..];
+        var rest = replyTo[ReplyWays.PrefixBytes..];
         RouteMessageCommand.TakeStoredSubject(rest, out var plain);
         Expire(now);
         if (SubjectRules.IsValidLiteral(plain) && PeerSubscriptions.IsShallow(plain) && !leaf.Dispatcher.Match(plain).Peers.Contains(leaf))
@@ -41,7 +27,7 @@ internal sealed class SuperClusterReplies(LeafPeer leaf)
             lock (_gate)
             {
                 var subject = plain.ToArray();
-                if (_ways.TryAdd(subject, replyTo[..(PrefixBytes + plain.Length)].ToArray()))
+                if (_ways.TryAdd(subject, replyTo[..(ReplyWays.PrefixBytes + plain.Length)].ToArray()))
                 {
                     _oldestFirst.Enqueue((subject, now));
                     leaf.Subscriptions.Set(leaf.Router, subject, queueGroup: default, weight: 0);
@@ -75,7 +61,7 @@ internal sealed class SuperClusterReplies(LeafPeer leaf)
     {
         lock (_gate)
         {
-            while (_oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count >= MaxCount || now - oldest.Since > Lifetime))
+            while (_oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count >= ReplyWays.MaxCount || now - oldest.Since > ReplyWays.Lifetime))
             {
                 if (_ways.Remove(_oldestFirst.Dequeue().Subject))
                 {

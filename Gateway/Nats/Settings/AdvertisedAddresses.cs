@@ -13,6 +13,9 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     /// <summary>The port for leaves.</summary>
     public Func<int> LeafPort { private get; init; } = static () => 0;
 
+    /// <summary>The port for other clusters.</summary>
+    public Func<int> SuperClusterPort { private get; init; } = static () => 0;
+
     /// <summary>The address advertised to clients.</summary>
     public HostPort Client => Find(settings.Options.ClientAdvertise, clientPort()) ?? new HostPort(settings.Options.Host.ToString(), clientPort());
 
@@ -46,12 +49,13 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     }
 
     /// <summary>The address advertised to leaves: one of the machine's, if the server listens on all.</summary>
-    public HostPort FindLeafAddress()
-    {
-        var (options, port) = (settings.Options.Leaves, LeafPort());
-        return Find(options.Advertise, port) ?? (IsAny(options.Host) ? Find(FindAll(port).FirstOrDefault(), port) : null)
-            ?? new HostPort(options.Host.ToString(), port);
-    }
+    public HostPort FindLeafAddress() => FindOne(settings.Options.Leaves.Advertise, settings.Options.Leaves.Host, LeafPort());
+
+    /// <summary>The same for other clusters.</summary>
+    public HostPort FindSuperClusterAddress() => FindOne(settings.Options.SuperCluster.Advertise, settings.Options.SuperCluster.Host, SuperClusterPort());
+
+    private static HostPort FindOne(string? advertise, IPAddress host, int port) =>
+        Find(advertise, port) ?? (IsAny(host) ? Find(FindAll(port).FirstOrDefault(), port) : null) ?? new HostPort(host.ToString(), port);
 
     private static string[] FindAll(int port) =>
     [

@@ -189,6 +189,9 @@ public sealed record GatewayOptions
     /// <summary>Cluster options; null for a standalone server.</summary>
     public ClusterOptions? Cluster { get; init; }
 
+    /// <summary>The other clusters that this server's is joined to. Default: none.</summary>
+    public SuperClusterOptions SuperCluster { get; init; } = new();
+
     /// <summary>Leaf nodes of this server, and the systems that it is a leaf of. Default: none.</summary>
     public LeafOptions Leaves { get; init; } = new();
 

@@ -30,6 +30,9 @@ internal readonly record struct ListenAddress(string? Host, int Port)
         return true;
     }
 
+    /// <summary>A port as nats-server's files have it, for the options: 0 is none, and -1 lets the system choose.</summary>
+    public static int? ToPort(int port) => port switch { 0 => null, -1 => 0, _ => port };
+
     public static bool TryParsePort(string text, out int port) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out port) && port is >= -1 and <= 65535;
 }

@@ -4,6 +4,7 @@ using System.Net.Security;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Channels;
@@ -30,6 +31,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         ValidateSystemAccount(options);
         ValidateCluster(options);
         ValidateLeaves(options);
+        ValidateSuperCluster(options);
         ValidateStreaming(options.Streaming);
         ValidatePeers(options);
         ValidateRole(options);
@@ -468,17 +470,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             report.AddWarning(block, "leafnodes has no effect beside nats_server_url: this server is a client of that system");
         }
 
-        (IPAddress Host, int? Port)[] others =
-        [
-            (gateway.Host, gateway.Port), (gateway.MonitoringHost ?? gateway.Host, gateway.MonitoringPort), (gateway.WebSocket.Host, gateway.WebSocket.Port),
-            (gateway.Cluster?.Host ?? IPAddress.Any, options.ClusterPort),
-        ];
-        if (leaves.Port is { } port and not 0 && Array.Exists(others, other => other.Port == port
-            && (other.Host.Equals(leaves.Host) || other.Host.Equals(IPAddress.Any) || leaves.Host.Equals(IPAddress.Any))))
-        {
-            Add("leafnodes", $"leafnodes.port {port} is also another port of this server: each needs one of its own");
-        }
-
+        RequireOwnPort("leafnodes", leaves.Host, leaves.Port, options);
         if (leaves is { Port: not null, Tls: { } tls })
         {
             ValidateTls("leafnodes.tls", tls, gateway.Ocsp);
@@ -519,6 +511,75 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
 
         bool IsKnown(string name) => name is AccountNames.Global or AccountNames.System || HasAccount(gateway, name);
+    }
+
+    private void ValidateSuperCluster(ServerOptions options)
+    {
+        var own = options.Gateway.SuperCluster;
+        if (!own.IsUsed)
+        {
+            if (own.Name.Length > 0)
+            {
+                Add("gateway", $"gateway needs a port: write port: {SuperClusterOptions.DefaultPort} into it");
+            }
+            else if (report.LocationOf("gateway") is var block && block != SourceLocation.None)
+            {
+                report.AddWarning(block, $"gateway has no effect {(options.Gateway.Uplink.IsUsed ? "beside nats_server_url" : "without name and port")}");
+            }
+
+            return;
+        }
+
+        if (!SuperClusterMesh.IsName(own.Name))
+        {
+            Add("gateway", $"gateway needs the name of this cluster, without spaces: write name: {options.Cluster.Name ?? "east"} into it");
+        }
+        else if (options.Cluster.Name is { } cluster && cluster != own.Name)
+        {
+            Add("gateway.name", $"gateway.name must be the name of the cluster: write name: {cluster}");
+        }
+
+        RequireOwnPort("gateway", own.Host, own.Port, options, (options.Gateway.Leaves.Host, options.Gateway.Leaves.Port));
+        if (own is { User: not null, Password: null or "", Tls: not { MapUsers: true } } or { User: null, Password: not null })
+        {
+            Add("gateway.authorization", "gateway.authorization needs a user and a password that is not empty");
+        }
+
+        if (own.Tls is { } tls)
+        {
+            ValidateTls("gateway.tls", tls with { VerifyClients = true }, options.Gateway.Ocsp);
+        }
+
+        foreach (var named in own.Clusters.GroupBy(static other => other.Name, StringComparer.Ordinal))
+        {
+            if (!SuperClusterMesh.IsName(named.Key) || named.Any(static other => other.Urls.Count == 0))
+            {
+                Add("gateway.gateways", "each of the gateways needs a name without spaces and a URL: { name: west, url: \"nats://host:7222\" }");
+            }
+            else if (named.Count() > 1)
+            {
+                Add("gateway.gateways", $"gateways has \"{named.Key}\" twice: write one entry with urls: [ … ]");
+            }
+            else if (named.First().Tls is { } called)
+            {
+                ValidateTls("gateway.gateways.tls", called with { VerifyClients = true }, options.Gateway.Ocsp);
+            }
+        }
+    }
+
+    private void RequireOwnPort(string block, IPAddress host, int? port, ServerOptions options, params (IPAddress Host, int? Port)[] more)
+    {
+        var gateway = options.Gateway;
+        (IPAddress Host, int? Port)[] others =
+        [
+            (gateway.Host, gateway.Port), (gateway.MonitoringHost ?? gateway.Host, gateway.MonitoringPort), (gateway.WebSocket.Host, gateway.WebSocket.Port),
+            (gateway.Cluster?.Host ?? IPAddress.Any, options.ClusterPort), .. more,
+        ];
+        if (port is not (null or 0)
+            && Array.Exists(others, other => other.Port == port && (other.Host.Equals(host) || other.Host.Equals(IPAddress.Any) || host.Equals(IPAddress.Any))))
+        {
+            Add(block, $"{block}.port {port} is also another port of this server: each needs one of its own");
+        }
     }
 
     private void ValidateStreaming(StreamingOptions streaming)

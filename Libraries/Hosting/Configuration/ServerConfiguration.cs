@@ -218,6 +218,7 @@ internal static class ServerConfiguration
     private static GatewayOptions WithoutClients(GatewayOptions gateway) => gateway with
     {
         Leaves = new(),
+        SuperCluster = new(),
         Tls = null,
         WebSocket = new(),
         Mqtt = new(),
@@ -233,6 +234,8 @@ internal static class ServerConfiguration
     private static ClusterOptions? FindCluster(ServerOptions options) => options switch
     {
         { Gateway.Uplink.IsUsed: true, Peers: null } => null,
+        { ClusterPort: { } port, Cluster.Name: null, Gateway: { Uplink.IsUsed: false, SuperCluster: { IsUsed: true, Name: var name } } } =>
+            options.Cluster with { Port = port, Name = name },
         { ClusterPort: { } port } => options.Cluster with { Port = port },
         { Gateway.Uplink.IsUsed: true } => options.Cluster with { Name = options.Cluster.Name ?? options.Streaming.ClusterId },
         _ => null,

@@ -15,14 +15,18 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 {
     private const string Users = "Gateway.Users";
     private const string Callout = "Gateway.Callout";
-    private static readonly string[] UserNames = ["Gateway.User", "Gateway.WebSocket.User", "Gateway.Mqtt.User", "Gateway.Cluster.User", "Cluster.User"];
+    private static readonly string[] UserNames =
+        ["Gateway.User", "Gateway.WebSocket.User", "Gateway.Mqtt.User", "Gateway.Cluster.User", "Cluster.User", "Gateway.SuperCluster.User"];
     private const string Gateway = "Gateway.";
     private const string ClientTls = "Gateway.Tls";
     private const string RoutePermissions = "Gateway.Cluster.Permissions";
 
     /// <summary>Property paths of the TLS blocks.</summary>
     private static readonly string[] TlsBlocks =
-        ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls.", "Gateway.Leaves.Tls.", "Gateway.DashboardTls."];
+    [
+        "Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls.", "Gateway.Leaves.Tls.", "Gateway.DashboardTls.",
+        "Gateway.SuperCluster.Tls.",
+    ];
 
     /// <summary>Properties that can change while the server runs, with their names in the log. Everything else takes a restart.</summary>
     private static readonly Dictionary<string, string> Reloadable = Schema.SelectMany(static option => option.ReloadedProperties)

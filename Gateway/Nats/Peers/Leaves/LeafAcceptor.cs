@@ -78,7 +78,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
             var compression = caller.Greeting.Compression is null ? LeafCompression.Off : Peers.Options.Leaves.Compression;
             if (LeafHandshake.AgreeToCompress(compression, LeafInfo.Read(json).Compression))
             {
-                handshake.Compress(compression, LeafHandshake.MaxLineBytes);
+                handshake.Compress(compression, PeerHandshake.MaxLineBytes);
                 await handshake.SendAsync(caller.Greeting.ToLine());
             }
 
@@ -162,7 +162,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
     private async Task<LeafTerms?> RefuseAsync(LeafHandshake handshake, LeafLogin login, string error)
     {
         LogRefused(Peers.Logger, login, error);
-        await handshake.SendAsync(LeafHandshake.ErrorLine(error));
+        await handshake.SendAsync(PeerHandshake.ErrorLine(error));
         return null;
     }
 

@@ -4,7 +4,6 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Gateway.Transports;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
@@ -40,16 +39,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
 
     public ProtocolError OnPing()
     {
-        if (Leaf.PendingBytes <= PacedTransport.PieceBytes)
-        {
-            Leaf.Dispatcher.Append(Leaf, ServerWriter.Pong);
-        }
-        else if (Leaf.Line.OwePong())
-        {
-            // The bytes that wait may be the last ones, and already on their way.
-            Leaf.Ping();
-        }
-
+        Leaf.AnswerPing();
         return ProtocolError.None;
     }
 
@@ -111,7 +101,9 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        if (leaf.Subjects.IsKeptOut(command.Subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length))
+        // Another server of the cluster would take the way off such a subject, after the permissions were checked.
+        if (leaf.Subjects.IsKeptOut(command.Subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length)
+            || ReplyWays.IsWay(command.Subject))
         {
             return ProtocolError.None;
         }
@@ -125,7 +117,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
                 : session.Reject($"Permissions Violation for Publish to {GoQuote.Quote(command.Subject)}");
         }
 
-        var replyTo = SuperClusterReplies.HasWay(command.ReplyTo)
+        var replyTo = ReplyWays.HasWay(command.ReplyTo)
             ? leaf.SuperClusterReplies.Take(command.ReplyTo, Moment.ReadMonotonic(session.Services.Time))
             : command.ReplyTo;
         var message = new PublishedMessage
@@ -159,7 +151,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
 
     private bool IsWanted(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
         !IsTooLong(subject.Length + queueGroup.Length)
-        && SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !SuperClusterReplies.IsWay(subject)
+        && SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !ReplyWays.IsWay(subject)
         && (LoopMarks.IsMark(subject) || Leaf.Subjects.TakesInterest(subject, queueGroup));
 
     /// <summary>Dispatches a message that the other server traces; false for any other. The event goes only where that server may publish.</summary>

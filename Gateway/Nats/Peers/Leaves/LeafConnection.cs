@@ -66,7 +66,7 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>Tells the other server why the connection ends, and ends it. Any thread.</summary>
     public void Reject(string reason, ClosedReason closed)
     {
-        Send(LeafHandshake.ErrorLine(reason));
+        Send(PeerHandshake.ErrorLine(reason));
         CloseAfterFlush(closed);
     }
 

@@ -54,7 +54,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
     private static async Task<string> ReadLineAsync(Stream stream, CancellationToken cancellation)
     {
         var (line, next) = (new List<byte>(), new byte[1]);
-        while (line.Count < LeafHandshake.MaxLineBytes)
+        while (line.Count < PeerHandshake.MaxLineBytes)
         {
             await stream.ReadExactlyAsync(next, cancellation);
             if (next[0] == (byte)'\n')

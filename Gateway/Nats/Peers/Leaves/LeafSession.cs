@@ -3,7 +3,6 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Gateway.Transports;
 using Bayou.Grains.Interfaces;
 using Microsoft.Extensions.Logging;
 
@@ -21,16 +20,12 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>The same from a server that this one has dialed. That passes on what its other leaves say, which must not end this connection.</summary>
     private const int MaxDialedLineBytes = 128 * 1024;
 
-    /// <summary>Time for the last bytes of a connection that ends.</summary>
-    private static readonly TimeSpan LastWrites = TimeSpan.FromSeconds(2);
-
     /// <summary>Round trip up to which compression costs more than it saves, as in nats-server.</summary>
     private static readonly TimeSpan LocalRoundTrip = TimeSpan.FromMilliseconds(10);
 
     private readonly LeafRegistry _registry;
     private readonly bool _choosesCompression;
     private readonly ITimer _timer;
-    private long _reportedDrops;
     private TimeSpan _shortestRoundTrip = TimeSpan.MaxValue;
     private bool _hasReportedLimit;
 
@@ -44,11 +39,7 @@ internal sealed partial class LeafSession : IDisposable
     {
         (Services, _registry, Mark) = (services.Peers, services.Registry, services.Description.MarkOf(terms.Account));
         var (options, time) = (Services.Options, Services.Time);
-        var line = new PacedTransport(handshake.Transport, options.MaxPendingBytes / options.WriteDeadline.TotalSeconds, time);
-
-        // No write has a deadline: a line is dead when it shows no sign of life. Beyond the limit for messages there is room for interest and PINGs.
-        var room = 3 * Math.Min(options.MaxPendingBytes, long.MaxValue / 4) + PacedTransport.PieceBytes;
-        var outbound = new OutboundQueue(line, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), room, time);
+        var (line, outbound) = PacedPeer.Open(handshake.Transport, Services);
         Leaf = new LeafConnection(id, line, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
         {
             Subjects = terms.ToRules(options, services.Description.Streaming, hasDialed: login is null),
@@ -114,14 +105,7 @@ internal sealed partial class LeafSession : IDisposable
         _registry.Remove(Leaf);
         var reason = Leaf.ClosedReason ?? ClosedReason.ClientClosed;
         LogClosed(Services.Logger, Leaf, ClosedReasons.Text(reason), Leaf.Account.Name);
-        var ending = Leaf.EndAsync(writing, LastWrites, Services.Time);
-        await ending.WaitAsync(2 * LastWrites, Services.Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!ending.IsCompleted)
-        {
-            Leaf.Close(reason);
-        }
-
-        await ending;
+        await Leaf.EndSoonAsync(writing, Services.Time);
         Services.Ledger.Forget(Leaf);
     }
 
@@ -134,7 +118,7 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>Ends the connection with an error, which both sides log.</summary>
     public ProtocolError Reject(string error)
     {
-        Leaf.Send(LeafHandshake.ErrorLine(error));
+        Leaf.Send(PeerHandshake.ErrorLine(error));
         return End(error);
     }
 
@@ -148,7 +132,7 @@ internal sealed partial class LeafSession : IDisposable
     }
 
     /// <summary>Logs an error of the other server, which closes the connection itself if the error is fatal.</summary>
-    public void OnError(ReadOnlySpan<byte> text) => LogError(Services.Logger, Leaf, Error = LeafHandshake.TextOfError(text));
+    public void OnError(ReadOnlySpan<byte> text) => LogError(Services.Logger, Leaf, Error = PeerHandshake.TextOfError(text));
 
     /// <summary>Tells the other server, once, that it has announced more subscriptions than it may.</summary>
     public void RefuseInterest()
@@ -167,18 +151,16 @@ internal sealed partial class LeafSession : IDisposable
     private void Watch()
     {
         var (now, interval) = (Moment.ReadMonotonic(Services.Time), PingInterval);
-        var held = Leaf.Statistics.HeldUntil ?? default;
-        var alive = new[] { Leaf.Statistics.LastHeard, held, Leaf.Line.LastProgress, Leaf.Compressor?.LastHeard ?? default }.Max();
+        var alive = new[] { Leaf.LastSignOfLife, Leaf.Compressor?.LastHeard ?? default }.Max();
         if ((now - alive).TotalSeconds > interval.TotalSeconds * Services.Options.Leaves.MaxPingsOut)
         {
             Leaf.Close(ClosedReason.StaleConnection);
             return;
         }
 
-        if (Leaf.DroppedCount is var dropped && dropped > _reportedDrops)
+        if (Leaf.TakeDrops() is > 0 and var dropped)
         {
-            LogDropped(Services.Logger, Leaf, dropped - _reportedDrops);
-            _reportedDrops = dropped;
+            LogDropped(Services.Logger, Leaf, dropped);
         }
 
         Leaf.SuperClusterReplies.Expire(now);
@@ -188,11 +170,8 @@ internal sealed partial class LeafSession : IDisposable
 
     private async Task MeasureAsync()
     {
-        var sent = Services.Time.GetTimestamp();
-        await Leaf.SettleAsync();
-        if (!Leaf.IsClosed)
+        if (await Leaf.MeasureAsync(Services.Time))
         {
-            Leaf.Statistics.RoundTripTime = Services.Time.GetElapsedTime(sent);
             ChooseCompression();
         }
     }

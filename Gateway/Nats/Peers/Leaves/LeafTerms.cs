@@ -11,11 +11,6 @@ internal sealed record LeafTerms
 {
     private const int MaxOriginBytes = 255;
 
-    private static readonly string[] OfJetStream = ["$JS.API.>", "$KV.>", "$OBJ.>"];
-
-    /// <summary>Subjects by which the servers of a nats-server cluster run their JetStream.</summary>
-    private static readonly string[] OfJetStreamCluster = ["$JSC.>", "$NRG.>"];
-
     /// <summary>The account on this server.</summary>
     public required Account Account { get; init; }
 
@@ -72,14 +67,12 @@ internal sealed record LeafTerms
     /// </summary>
     public LeafRules ToRules(GatewayOptions options, StreamingOptions? streaming, bool hasDialed)
     {
-        var jetStream = Account.Name == options.SystemAccount ? [.. OfJetStream, .. OfJetStreamCluster]
+        var jetStream = Account.Name == options.SystemAccount ? [.. PeerFence.OfJetStream, .. PeerFence.OfJetStreamCluster]
             : options.DefaultDomains.GetValueOrDefault(Account.Name) is "" ? []
-            : OfJetStream;
+            : PeerFence.OfJetStream;
         string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [$"$JS.{own}.API.>"] : [];
-        string[] channels = streaming is { ClusterId: var id, DiscoverPrefix: var discover }
-            ? [$"_STAN.*.{id}", $"_STAN.*.{id}.>", $"{discover}.{id}", $"{discover}.{id}.pings", $"_INBOX.bayou.{id}.*"]
-            : [];
-        var fence = new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels, .. Forwarded] : jetStream)
+        var channels = PeerFence.OfChannels(streaming);
+        var fence = new PeerFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels, .. Forwarded] : jetStream)
         {
             Forwarded = new SubjectPatterns(Forwarded),
         };

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
@@ -83,7 +82,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
 
     public ProtocolError OnMessage(in RouteMessageCommand command)
     {
-        var isKnown = TryEnter(command.Account);
+        var isKnown = RelayedMessages.TryEnter(Route, command.Account, session.Accounts);
         if (isKnown && session.Mesh.MustConfirmTurn(Route, command.Subject, out var confirming))
         {
             session.Reader.Suspend(confirming);
@@ -96,26 +95,15 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             return ProtocolError.None;
         }
 
-        var stored = RouteMessageCommand.TakeStoredSubject(command.ReplyTo, out var replyTo);
-        if (RemoteLatencies.AreWanted(replyTo))
+        var message = RelayedMessages.Read(Route, command, session.Accounts, out var way);
+        var source = new PeerSource(Route, command.QueueGroups, command.Origin);
+        if (ReplyWays.HasWay(command.Subject) && Route.Dispatcher.Router.HasClusters)
         {
-            session.Accounts.Latencies.Note(command.Account, replyTo);
+            Route.Dispatcher.DispatchAnswer(message, Route, way);
         }
-
-        var message = new PublishedMessage
+        else if (command.Headers.IsEmpty || !RelayedMessages.TryTrace(Route, message, source, session.Services))
         {
-            Publisher = Route,
-            Subject = command.Subject,
-            StoredSubject = stored,
-            ReplyTo = replyTo,
-            Headers = command.Headers,
-            Payload = command.Payload,
-            HeaderSizeDigits = command.HeaderSizeDigits,
-            TotalSizeDigits = command.TotalSizeDigits,
-        };
-        if (command.Headers.IsEmpty || !TryTrace(message, command))
-        {
-            Route.Dispatcher.Dispatch(message, new PeerSource(Route, command.QueueGroups, command.Origin));
+            Route.Dispatcher.Dispatch(message, source);
         }
 
         return ProtocolError.None;
@@ -125,42 +113,5 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
     {
         session.OnError(Encoding.UTF8.GetString(text));
         return ProtocolError.ErrorFromRoute;
-    }
-
-    /// <summary>
-    /// Dispatches a message that its first server traces, and has checked the destination for; false for any other. A stream's message may have such headers
-    /// from the time when it was published.
-    /// </summary>
-    private bool TryTrace(in PublishedMessage message, in RouteMessageCommand command)
-    {
-        if (message.Headers.IndexOf("\r\nNats-Trace-Hop:"u8) < 0 || !message.StoredSubject.IsEmpty || !Route.TakesTraces
-            || session.Accounts.Find(command.Account) is not { } account
-            || PathTracing.Begin(Route, account, message.Headers, session.Services.Time) is not { } trace)
-        {
-            return false;
-        }
-
-        trace.Hop = PathTracing.FindHop(message.Headers);
-        trace.OnArrived(Route, message.Subject, error: null);
-        Route.Dispatcher.DispatchTraced(message, trace, new PeerSource(Route, command.QueueGroups, command.Origin));
-        session.Services.Traces.Report(trace, message, Route.Dispatcher);
-        return true;
-    }
-
-    /// <summary>Switches the dispatcher to the message's account; false if this server lacks it. Usually the account is that of the last message.</summary>
-    private bool TryEnter(ReadOnlySpan<byte> account)
-    {
-        if (account.SequenceEqual(Route.Dispatcher.Account))
-        {
-            return true;
-        }
-
-        if (session.Accounts.Find(account) is not { } found)
-        {
-            return false;
-        }
-
-        Route.Dispatcher.Enter(found.Router);
-        return true;
     }
 }

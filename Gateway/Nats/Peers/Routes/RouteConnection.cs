@@ -42,6 +42,7 @@ public sealed class RouteConnection : Peer
             }
 
             field = value;
+            ServerHash = value is { GatewayUrl: not null } ? ReplyWays.Hash(value.ServerId) : null;
             TakesHeaders = value is { Headers: true };
             TakesTraces = TakesHeaders && NatsVersion >= FirstTracingVersion;
         }

@@ -93,6 +93,18 @@ internal sealed record RouteInfo
     [JsonPropertyName("leafnode_urls")]
     public IReadOnlyList<string>? LeafUrls { get; init; }
 
+    /// <summary>The address at which the server accepts other clusters; null outside a super-cluster.</summary>
+    [JsonPropertyName("gateway_url")]
+    public string? GatewayUrl { get; init; }
+
+    /// <summary>The name of another cluster, if this INFO introduces one.</summary>
+    [JsonPropertyName("gateway")]
+    public string? Gateway { get; init; }
+
+    /// <summary>The addresses of that cluster.</summary>
+    [JsonPropertyName("gateway_urls")]
+    public IReadOnlyList<string>? GatewayUrls { get; init; }
+
     /// <summary>The hubs that a Bayou server is connected to, by account and hub, each with the time when it connected; null for none.</summary>
     [JsonPropertyName("bayou_hubs")]
     public IReadOnlyDictionary<string, long>? Hubs { get; init; }

@@ -135,6 +135,9 @@ public sealed partial class RouteMesh : IClusterName
     /// <summary>Raised with the URL of a discovered server that is to be dialed.</summary>
     internal event Action<RouteUrl>? ServerHeardOf;
 
+    /// <summary>Raised with the name and the addresses of another cluster, to which a server of this one has a line.</summary>
+    internal event Action<string, IReadOnlyList<string>?>? ClusterHeardOf;
+
     /// <summary>Raised after a reload, which may have changed the routes of the <see cref="Options"/>.</summary>
     internal event Action? Reloaded;
 
@@ -325,7 +328,11 @@ public sealed partial class RouteMesh : IClusterName
             return OnFirstInfo(route, info);
         }
 
-        if (info.ServerId != route.Remote.ServerId)
+        if (info.Gateway is { Length: > 0 } cluster)
+        {
+            ClusterHeardOf?.Invoke(cluster, info.GatewayUrls);
+        }
+        else if (info.ServerId != route.Remote.ServerId)
         {
             OnHeardOf(info);
         }
@@ -651,6 +658,7 @@ public sealed partial class RouteMesh : IClusterName
         TakesOrigins = true,
         EndsInterestByOrigin = true,
         LeafUrls = LeafUrls,
+        GatewayUrl = _gateway.Options.SuperCluster.IsUsed ? _addresses.FindSuperClusterAddress().ToString() : null,
         Hubs = Hubs,
         Bayou = DescribeBayou(ticket),
     };

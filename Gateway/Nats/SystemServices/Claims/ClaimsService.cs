@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -65,7 +66,8 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     /// <exception cref="InvalidDataException">A certificate for the HTTP account server cannot be read.</exception>
     public ClaimsService(
         AccountStore store, AccountTable accounts, IAccountReload reload, SystemService system, TimeProvider time, ILogger<ClaimsService> logger,
-        RouteMesh? mesh = null)
+        RouteMesh? mesh = null,
+        SuperClusterMesh? clusters = null)
     {
         (_store, _reload, _system, _time) = (store, reload, system, time);
         _router = accounts.System.Router;
@@ -76,10 +78,11 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
             _http = new HttpAccounts(store);
             _fetcher = new AccountFetcher(_http, store, time, logger);
         }
-        else if (store.Options.Directory is not null && mesh is not null)
+        else if (store.Options.Directory is not null && (mesh is not null || clusters is not null))
         {
-            _fetcher = new AccountFetcher(new ClusterAccounts(mesh, _router, store, time), store, time, logger);
-            mesh.Grown += () => _isBehind = true;
+            _fetcher = new AccountFetcher(new ClusterAccounts(mesh, clusters, _router, store, time), store, time, logger);
+            mesh?.Grown += () => _isBehind = true;
+            clusters?.Changed += () => _isBehind = true;
         }
 
         _cache = store.Options.IsCache ? new AccountCache(accounts, time) : null;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -9,10 +10,11 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.SystemServices.Claims;
 
-/// <summary>Looks up accounts on the other servers of the cluster, as nats-server does. Only servers with a full account directory answer.</summary>
+/// <summary>Looks up accounts on the other servers of the cluster and super-cluster, as nats-server does. Only those with a full directory answer.</summary>
 internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
 {
-    private readonly RouteMesh _mesh;
+    private readonly RouteMesh? _mesh;
+    private readonly SuperClusterMesh? _clusters;
     private readonly AccountStore _store;
     private readonly TimeProvider _time;
     private readonly InternalPublishers _replies;
@@ -20,17 +22,20 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
     private readonly ConcurrentDictionary<string, Question> _questions = new(StringComparer.Ordinal);
     private long _count;
 
-    public ClusterAccounts(RouteMesh mesh, SubjectRouter router, AccountStore store, TimeProvider time)
+    public ClusterAccounts(RouteMesh? mesh, SuperClusterMesh? clusters, SubjectRouter router, AccountStore store, TimeProvider time)
     {
-        (_mesh, _store, _time, _replies) = (mesh, store, time, new InternalPublishers(router));
+        (_mesh, _clusters, _store, _time, _replies) = (mesh, clusters, store, time, new InternalPublishers(router));
         router.Subscribe(Encoding.UTF8.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
     }
 
-    public bool IsOpen => _mesh.Routes.Length > 0;
+    public bool IsOpen => ServerCount > 0;
+
+    /// <summary>The servers that may answer. Those of other clusters are not known, so with them only the timeout says that none has the account.</summary>
+    private int ServerCount => _clusters?.Clusters is [{ IsInReach: true }, ..] ? int.MaxValue : _mesh?.Routes.Length ?? 0;
 
     public async Task<string> FindAsync(string account)
     {
-        var question = new Question(_mesh.Routes.Length);
+        var question = new Question(ServerCount);
         var replyTo = _inbox + Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture);
         _questions[replyTo] = question;
         try

@@ -3,6 +3,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
@@ -15,7 +16,7 @@ public sealed class GatewayMetrics
 
     internal GatewayMetrics(
         IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time,
-        LeafServer? leaves = null)
+        LeafServer? leaves = null, SuperClusterMesh? clusters = null)
     {
         var meter = meters.Create(MeterName);
         meter.CreateObservableGauge("bayou.gateway.uptime", () => (Moment.Now(time) - identity.Start).TotalSeconds, "s", "Time since the server started.");
@@ -46,6 +47,16 @@ public sealed class GatewayMetrics
         meter.CreateObservableUpDownCounter(
             "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(static leaf => leaf.ForwardProblem is not null) ?? 0, "{remote}",
             "Remotes that are connected, but do not store the next message of their outbox.");
+        meter.CreateObservableGauge(
+            "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",
+            "1 if this server has a line to the other cluster that an attribute names, else 0.");
+        meter.CreateObservableGauge(
+            "bayou.gateway.clusters.round_trip", () => OfClusters(static cluster => cluster.RoundTripTime.TotalSeconds), "s",
+            "Round trip of that line; 0 without one.");
+        meter.CreateObservableGauge(
+            "bayou.gateway.clusters.pending", () => OfClusters(static cluster => cluster.PendingBytes), "By", "Bytes that wait for that line.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.clusters.dropped", () => OfClusters(static cluster => cluster.DroppedCount), "{message}", "Messages that found that line full.");
         meter.CreateObservableCounter(
             "bayou.gateway.messages.received", () => registry.GetTotals().InMessageCount, "{message}", "Messages from clients and other servers.");
         meter.CreateObservableCounter("bayou.gateway.messages.sent", () => registry.GetTotals().OutMessageCount, "{message}",
@@ -55,5 +66,8 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter(
             "bayou.gateway.limits.reached", accounts.Counts.Measure, "{time}",
             "Times that a limit of an account, or of one of its users, has held up clients. Attributes name account and limit.");
+
+        IEnumerable<Measurement<double>> OfClusters(Func<ClusterState, double> read) =>
+            (clusters?.Clusters ?? []).Select(cluster => new Measurement<double>(read(cluster), new KeyValuePair<string, object?>("cluster", cluster.Name)));
     }
 }

@@ -7,6 +7,7 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
@@ -45,7 +46,7 @@ public static class MonitoringEndpoints
             ? Results.Text(await jetStream.BuildMetricsAsync(), PrometheusText.ContentType, Encoding.UTF8)
             : Results.NotFound());
         Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<LeafzPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildGatewayz(context.Request.Query)));
+        Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<GatewayzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/healthz", AnswerHealthAsync);
         Map(endpoints, "/", static _ => Results.Text(IndexPage(), "text/html", Encoding.UTF8));
         return endpoints;
@@ -67,7 +68,8 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<CpuUsage>(),
             provider.GetService<IJetStreamReports>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetService<LeafRegistry>()));
+            provider.GetService<LeafRegistry>(),
+            provider.GetService<SuperClusterMesh>()));
         services.AddSingleton(static provider => new RoutezPage(
             provider.GetService<RouteMesh>(), provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static provider => new GatewayMetrics(
@@ -77,7 +79,8 @@ public static class MonitoringEndpoints
             provider.GetService<RouteMesh>(),
             provider.GetRequiredService<ServerIdentity>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetService<LeafServer>()));
+            provider.GetService<LeafServer>(),
+            provider.GetService<SuperClusterMesh>()));
         services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();
         services.AddSingleton(static provider => new ClientList(
@@ -87,6 +90,7 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<SubszPage>();
         services.AddSingleton<LeafzPage>();
+        services.AddSingleton<GatewayzPage>();
         services.AddSingleton<AccountzPage>();
         services.AddSingleton<AccstatzPage>();
         services.AddSingleton<AbsentFeatures>();

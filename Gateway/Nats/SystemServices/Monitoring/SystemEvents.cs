@@ -50,6 +50,7 @@ internal sealed record SystemStats
     public CountsByKind SlowConsumerStats { get; init; }
     public long StaleConnections { get; init; }
     public IReadOnlyList<RouteStats>? Routes { get; init; }
+    public IReadOnlyList<ClusterStats>? Gateways { get; init; }
     public int ActiveServers { get; init; }
     public JsonElement? Jetstream { get; init; }
 }

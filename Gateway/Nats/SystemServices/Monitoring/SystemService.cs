@@ -5,6 +5,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -109,6 +110,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             leaves.Closed += leaf => OnClosed(leaf, leaf.Describe());
         }
 
+        // The statistics name the clusters in reach, so they are the event for a line that has come or gone.
+        _services.GetService<SuperClusterMesh>()?.Changed += () => _ = Task.Run(PublishStatisticsAsync);
         _timer = _time.CreateTimer(_ => _ = PublishStatisticsAsync(), null, StatisticsInterval, StatisticsInterval);
     }
 
@@ -190,6 +193,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         wishes = page switch
         {
             "JSZ" => wishes.Rename("consumer", "consumers"),
+            "GATEWAYZ" => wishes.Rename("name", "gw_name").Rename("accounts", "accs").Rename("account_name", "acc_name"),
             "HEALTHZ" => wishes.Rename("acc", "account"),
             _ => wishes,
         };
@@ -270,7 +274,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         "ACCOUNTZ" => Get<AccountzPage>().Build(query),
         "ACCSTATZ" => Get<AccstatzPage>().Build(query),
         "LEAFZ" => Get<LeafzPage>().Build(query),
-        "GATEWAYZ" => Get<AbsentFeatures>().BuildGatewayz(query),
+        "GATEWAYZ" => Get<GatewayzPage>().Build(query),
         "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => await jetStream.BuildAsync(query) is { } json ? JsonElement.Parse(json) : null,
         "JSZ" => query.GetBool("leader-only") ? null : Get<AbsentFeatures>().BuildJsz(query),
         "HEALTHZ" => await Get<HealthPage>().BuildAsync(query),
@@ -334,7 +338,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         Name = _identity.Name,
         Host = Get<AdvertisedAddresses>().Client.Host,
         Id = _identity.Id,
-        Cluster = _services.GetService<RouteMesh>()?.ClusterName,
+        Cluster = _services.GetService<RouteMesh>()?.ClusterName ?? _accounts.ClusterName,
         Domain = _settings.Options.JetStream is { IsEnabled: true, Domain: { } domain } ? domain : null,
         Tags = _settings.Options.Tags is [_, ..] tags ? tags : null,
         FeatureFlags = new(_settings.Options.JetStream.HasLongAckSubjects),

@@ -3,7 +3,9 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 
@@ -21,7 +23,7 @@ internal sealed class VarzPage(
     RequestCounter requests,
     CpuUsage cpu,
     IJetStreamReports? jetStream, TimeProvider time,
-    LeafRegistry? leaves = null)
+    LeafRegistry? leaves = null, SuperClusterMesh? clusters = null)
 {
     private static readonly TlsOptions DefaultTls = new();
 
@@ -30,7 +32,6 @@ internal sealed class VarzPage(
     /// <summary>The part of the page that the server publishes in the system account.</summary>
     public async Task<SystemStats> MeasureAsync()
     {
-        var ofLeaves = registry.Ledger.GetLeafTotals();
         var (clients, routes) = registry.GetTotalsByKind();
         var totals = clients.Add(routes);
         return new SystemStats
@@ -49,9 +50,10 @@ internal sealed class VarzPage(
             Received = DataStats.Received(totals),
             ReceivedFromClients = DataStats.Received(clients),
             SlowConsumers = totals.SlowConsumerCount,
-            SlowConsumerStats = new(clients.SlowConsumerCount, routes.SlowConsumerCount - ofLeaves.SlowConsumerCount, Leafs: ofLeaves.SlowConsumerCount),
+            SlowConsumerStats = CountByKind(clients, static some => some.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
             Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteStats.Of) : null,
+            Gateways = ClusterStats.Of(clusters?.Lines ?? []),
             ActiveServers = 1 + (mesh?.Routes.Length ?? 0),
             Jetstream = jetStream is null ? null : await jetStream.SummarizeAsync(),
         };
@@ -62,7 +64,6 @@ internal sealed class VarzPage(
         var current = settings.Now;
         var options = current.Options;
         var now = Moment.Now(time);
-        var ofLeaves = registry.Ledger.GetLeafTotals();
         var (ofClients, ofRoutes) = registry.GetTotalsByKind();
         var totals = ofClients.Add(ofRoutes);
         var routes = mesh?.Routes.Length ?? 0;
@@ -94,6 +95,7 @@ internal sealed class VarzPage(
             MaxPayload = options.MaxPayloadBytes,
             MaxPending = options.MaxPendingBytes,
             Cluster = DescribeCluster(),
+            Gateway = VarzGateway.Of(options.SuperCluster, endpoints.SuperCluster?.Port),
             Websocket = WebSocketReport.Of(options.WebSocket, endpoints.WebSocket?.Port),
             Mqtt = MqttReport.Of(options.Mqtt, endpoints.Mqtt?.Port),
             WriteDeadline = GoFormat.Nanoseconds(options.WriteDeadline),
@@ -115,9 +117,9 @@ internal sealed class VarzPage(
             InBytes = totals.InBytes,
             OutBytes = totals.OutBytes,
             SlowConsumers = totals.SlowConsumerCount,
-            SlowConsumerStats = new(ofClients.SlowConsumerCount, ofRoutes.SlowConsumerCount - ofLeaves.SlowConsumerCount, Leafs: ofLeaves.SlowConsumerCount),
+            SlowConsumerStats = CountByKind(ofClients, static some => some.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
-            StaleConnectionStats = new(ofClients.StaleCount, ofRoutes.StaleCount - ofLeaves.StaleCount, Leafs: ofLeaves.StaleCount),
+            StaleConnectionStats = CountByKind(ofClients, static some => some.StaleCount),
             InClientMsgs = ofClients.InMessageCount,
             InClientBytes = ofClients.InBytes,
             OutClientMsgs = ofClients.OutMessageCount,
@@ -128,6 +130,13 @@ internal sealed class VarzPage(
             HttpReqStats = requests.Snapshot(),
             ConfigLoadTime = GoFormat.Time(current.LoadTime ?? identity.Start.Utc),
         };
+    }
+
+    private CountsByKind CountByKind(ConnectionTotals clients, Func<ConnectionTotals, long> count)
+    {
+        return new(count(clients), Of(ConnectionKind.Route) + Of(ConnectionKind.Uplink), Of(ConnectionKind.SuperCluster), Of(ConnectionKind.Leaf));
+
+        long Of(ConnectionKind kind) => count(registry.Ledger.GetPeerTotals(kind));
     }
 
     private VarzCluster DescribeCluster() => settings.Options.Cluster is not { } cluster

@@ -31,7 +31,7 @@ internal sealed record VarzReport
     public int MaxPayload { get; init; }
     public long MaxPending { get; init; }
     public VarzCluster Cluster { get; init; } = new();
-    public EmptySection Gateway { get; init; } = EmptySection.Instance;
+    public VarzGateway Gateway { get; init; } = new();
     public VarzLeaf Leaf { get; init; } = new();
     public MqttReport Mqtt { get; init; } = new();
     public WebSocketReport Websocket { get; init; } = new();

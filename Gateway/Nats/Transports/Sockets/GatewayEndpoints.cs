@@ -31,6 +31,9 @@ public sealed class GatewayEndpoints
     /// <summary>The endpoint for leaves; null if not configured.</summary>
     public IPEndPoint? Leaves => Find(_listeners.Leaves);
 
+    /// <summary>The endpoint for other clusters; null if not configured.</summary>
+    public IPEndPoint? SuperCluster => Find(_listeners.SuperCluster);
+
     /// <summary>The endpoint of Orleans' dashboard; null if not configured.</summary>
     public IPEndPoint? Dashboard => Find(_listeners.Dashboard);
 
@@ -42,6 +45,7 @@ public sealed class GatewayEndpoints
         _configured.Monitoring is null ? Task.CompletedTask : _listeners.Monitoring,
         _configured.Cluster is null ? Task.CompletedTask : _listeners.Cluster,
         _configured.Leaves is null ? Task.CompletedTask : _listeners.Leaves,
+        _configured.SuperCluster is null ? Task.CompletedTask : _listeners.SuperCluster,
         _configured.Dashboard is null ? Task.CompletedTask : _listeners.Dashboard);
 
     private static IPEndPoint? Find(Task<IConnectionListener> listener) =>
@@ -63,6 +67,9 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     /// <summary>The endpoint for leaves.</summary>
     public IPEndPoint? Leaves { get; private init; }
 
+    /// <summary>The endpoint for other clusters.</summary>
+    public IPEndPoint? SuperCluster { get; private init; }
+
     public static ConfiguredEndpoints Of(GatewayOptions options) => new(
         new IPEndPoint(options.Host, options.Port),
         options.MonitoringPort is { } port ? new IPEndPoint(options.MonitoringHost ?? options.Host, port) : null,
@@ -70,6 +77,7 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
         options.Dashboard)
     {
         Leaves = options.Leaves.Port is { } leaves ? new IPEndPoint(options.Leaves.Host, leaves) : null,
+        SuperCluster = options.SuperCluster.Port is { } lines ? new IPEndPoint(options.SuperCluster.Host, lines) : null,
         TakesClients = !options.Uplink.IsUsed,
         WebSocket = options is { Uplink.IsUsed: false, WebSocket.Port: { } webSocket } ? new IPEndPoint(options.WebSocket.Host, webSocket) : null,
         Mqtt = options is { Uplink.IsUsed: false, Mqtt.Port: { } mqtt } ? new IPEndPoint(options.Mqtt.Host, mqtt) : null,

@@ -22,6 +22,7 @@ internal sealed class GatewayListeners(
     private readonly TaskCompletionSource<IConnectionListener> _cluster = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _dashboard = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _leaves = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _superCluster = NewSource();
 
     /// <summary>The listener for clients, once it is open.</summary>
     public Task<IConnectionListener> Client => _client.Task;
@@ -44,10 +45,13 @@ internal sealed class GatewayListeners(
     /// <inheritdoc cref="Client"/>
     public Task<IConnectionListener> Leaves => _leaves.Task;
 
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> SuperCluster => _superCluster.Task;
+
     /// <summary>Accepts no more clients.</summary>
     public async Task CloseToClientsAsync(CancellationToken cancellationToken)
     {
-        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket, Mqtt, Leaves])
+        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket, Mqtt, Leaves, SuperCluster])
         {
             if (listener.IsCompletedSuccessfully)
             {
@@ -76,7 +80,7 @@ internal sealed class GatewayListeners(
                 return listener;
             }
 
-            var passed = known == _client || known == _webSocket || known == _mqtt || known == _leaves ? gate : null;
+            var passed = known == _client || known == _webSocket || known == _mqtt || known == _leaves || known == _superCluster ? gate : null;
             listener = new ThrottledListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
             {
                 Refusals = refusals,
@@ -89,7 +93,7 @@ internal sealed class GatewayListeners(
         {
             // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
             var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
-            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard, _leaves])
+            foreach (var waited in new[] { _client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard, _leaves, _superCluster })
             {
                 waited.TrySetException(failure);
             }
@@ -128,6 +132,7 @@ internal sealed class GatewayListeners(
         : ReferenceEquals(endpoint, configured.Cluster) ? _cluster
         : ReferenceEquals(endpoint, configured.Dashboard) ? _dashboard
         : ReferenceEquals(endpoint, configured.Leaves) ? _leaves
+        : ReferenceEquals(endpoint, configured.SuperCluster) ? _superCluster
         : null;
 
     /// <summary>The name that nats-server's log uses for connections to this endpoint.</summary>
@@ -136,6 +141,7 @@ internal sealed class GatewayListeners(
         : ReferenceEquals(endpoint, configured.Cluster) ? "Route"
         : ReferenceEquals(endpoint, configured.Dashboard) ? "Dashboard"
         : ReferenceEquals(endpoint, configured.Leaves) ? "Leafnode"
+        : ReferenceEquals(endpoint, configured.SuperCluster) ? "Gateway"
         : "Client";
 
     private static TaskCompletionSource<IConnectionListener> NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);

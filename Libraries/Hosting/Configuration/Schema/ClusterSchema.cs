@@ -19,15 +19,15 @@ internal static class ClusterSchema
         Option.Seconds<Credentials>("timeout", (c, value) => c with { Timeout = value })
             .Means("Seconds another server has to log in. With `tls`, the default is one second more than its `timeout`.", "2")
             .ReloadsRoutes("AuthTimeout", "authorization timeout"),
-        Wrong("token", "cluster.authorization has no token: use user and password"),
-        Wrong("users", "cluster.authorization has no users: use user and password"));
+        Option.Wrong<Credentials>("token", "cluster.authorization has no token: use user and password"),
+        Option.Wrong<Credentials>("users", "cluster.authorization has no users: use user and password"));
 
     public static readonly OptionSchema<ServerOptions> Keys = new(
         Cluster<string>("name", Option.String, (c, value) => c with { Name = value.Length == 0 ? null : value })
             .Means("Name of the cluster, the same on all of its servers. Default: one that the servers agree on.").ReloadsRoutes("Name"),
         Option.Checked<ServerOptions>("listen", OptionType.Address, SetListen)
             .Means("Address for other servers: `host:port`, or a port."),
-        Option.Int32<ServerOptions>("port", (o, value) => o with { ClusterPort = Port(value) }).Within(-1, 65535)
+        Option.Int32<ServerOptions>("port", (o, value) => o with { ClusterPort = ListenAddress.ToPort(value) }).Within(-1, 65535)
             .Means("Port for other servers; -1 picks a free one. Without a port the server stays alone.", "0"),
         Option.Checked<ServerOptions>("host", OptionType.String, (o, value, entry, reader) => SetHost(o, (string)value, entry, reader)).Or("net")
             .Means("Address for other servers.", "0.0.0.0"),
@@ -60,7 +60,7 @@ internal static class ClusterSchema
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;
-        options = options with { ClusterPort = Port(address.Port) };
+        options = options with { ClusterPort = ListenAddress.ToPort(address.Port) };
         return address.Host is null ? options : SetHost(options, address.Host, entry, reader);
     }
 
@@ -108,20 +108,6 @@ internal static class ClusterSchema
     /// <summary>Marks a property of the cluster's options as reloadable, as it was read and as the gateway gets it.</summary>
     private static ConfigOption<T> ReloadsRoutes<T>(this ConfigOption<T> option, string property, string? shownAs = null) => option
         .Reloads($"Cluster.{property}", $"cluster {shownAs ?? option.Name}").Reloads($"Gateway.Cluster.{property}", $"cluster {shownAs ?? option.Name}");
-
-    private static int? Port(int port) => port switch { 0 => null, -1 => 0, _ => port };
-
-    private static ConfigOption<Credentials> Wrong(string name, string message) => new()
-    {
-        Name = name,
-        Type = OptionType.Any,
-        Effect = OptionEffect.Unavailable,
-        Apply = (credentials, entry, reader) =>
-        {
-            reader.AddError(entry, message);
-            return credentials;
-        },
-    };
 
     private static ConfigOption<ServerOptions> Cluster<TValue>(
         string name,

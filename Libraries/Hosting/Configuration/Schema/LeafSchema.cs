@@ -51,7 +51,7 @@ internal static class LeafSchema
     private static readonly OptionSchema<LeafOptions> Keys = new(
         Option.Checked<LeafOptions>("listen", OptionType.Address, SetListen)
             .Means("Address for leaves: `host:port`, or a port."),
-        Option.Int32<LeafOptions>("port", (l, value) => l with { Port = Port(value) }).Within(-1, 65535)
+        Option.Int32<LeafOptions>("port", (l, value) => l with { Port = ListenAddress.ToPort(value) }).Within(-1, 65535)
             .Means("Port for leaves, usually 7422; -1 picks a free one, 0 accepts none, over WebSocket neither.", "0"),
         Option.Checked<LeafOptions>("host", OptionType.String, (l, value, entry, reader) => SetHost(l, (string)value, entry, reader)).Or("net")
             .Means("Address for leaves.", "0.0.0.0"),
@@ -220,12 +220,10 @@ internal static class LeafSchema
     private static LeafOptions SetListen(LeafOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;
-        options = options with { Port = Port(address.Port) };
+        options = options with { Port = ListenAddress.ToPort(address.Port) };
         return address.Host is null ? options : SetHost(options, address.Host, entry, reader);
     }
 
     private static LeafOptions SetHost(LeafOptions options, string host, ConfigEntry entry, SchemaReader reader) =>
         reader.ResolveHost(entry, host) is { } address ? options with { Host = address } : options;
-
-    private static int? Port(int port) => port switch { 0 => null, -1 => 0, _ => port };
 }

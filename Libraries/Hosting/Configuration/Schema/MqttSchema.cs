@@ -21,7 +21,7 @@ internal static class MqttSchema
     private static readonly OptionSchema<ServerOptions> Keys = new(
         Option.Checked<ServerOptions>("listen", OptionType.Address, SetListen)
             .Means("Address for MQTT clients: `host:port`, or a port."),
-        Set<int>("port", Option.Int32, (m, value) => m with { Port = Port(value) }).Within(-1, 65535)
+        Set<int>("port", Option.Int32, (m, value) => m with { Port = ListenAddress.ToPort(value) }).Within(-1, 65535)
             .Means("Port for MQTT clients; -1 picks a free one, 0 turns them off.", "0"),
         Option.Checked<ServerOptions>("host", OptionType.String, (o, value, entry, reader) => SetHost(o, (string)value, entry, reader)).Or("net")
             .Means("Address for MQTT clients.", "0.0.0.0"),
@@ -67,14 +67,12 @@ internal static class MqttSchema
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;
-        options = Change(options, mqtt => mqtt with { Port = Port(address.Port) });
+        options = Change(options, mqtt => mqtt with { Port = ListenAddress.ToPort(address.Port) });
         return address.Host is null ? options : SetHost(options, address.Host, entry, reader);
     }
 
     private static ServerOptions SetHost(ServerOptions options, string host, ConfigEntry entry, SchemaReader reader) =>
         reader.ResolveHost(entry, host) is { } address ? Change(options, mqtt => mqtt with { Host = address }) : options;
-
-    private static int? Port(int port) => port switch { 0 => null, -1 => 0, _ => port };
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 

@@ -142,7 +142,7 @@ internal static class NatsSchema
         NotYet("prof_port", OptionType.Integer),
         NotYet("prof_block_rate", OptionType.Integer),
         NotYet("http_base_path", OptionType.String),
-        NotYet("gateway", OptionType.Block),
+        SuperClusterSchema.Block,
         LeafSchema.Block,
         .. JetStreamSchema.Options,
         NotYet("write_timeout", OptionType.String),

@@ -70,6 +70,19 @@ internal static partial class Option
         },
     };
 
+    /// <summary>An option that other blocks have, and that is an error in this one.</summary>
+    public static ConfigOption<T> Wrong<T>(string name, string message) => new()
+    {
+        Name = name,
+        Type = OptionType.Any,
+        Effect = OptionEffect.Unavailable,
+        Apply = (target, entry, reader) =>
+        {
+            reader.AddError(entry, message);
+            return target;
+        },
+    };
+
     /// <summary>An option that is known but refused, since it is not implemented. The message says what to do <paramref name="instead"/>.</summary>
     public static ConfigOption<T> Refused<T>(string name, string instead, OptionType type = OptionType.Any) => new()
     {

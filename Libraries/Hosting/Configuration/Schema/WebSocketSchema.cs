@@ -22,7 +22,7 @@ internal static class WebSocketSchema
     private static readonly OptionSchema<ServerOptions> Keys = new(
         Option.Checked<ServerOptions>("listen", OptionType.Address, SetListen)
             .Means("Address for WebSocket clients: `host:port`, or a port."),
-        Set<int>("port", Option.Int32, (w, value) => w with { Port = Port(value) }).Within(-1, 65535)
+        Set<int>("port", Option.Int32, (w, value) => w with { Port = ListenAddress.ToPort(value) }).Within(-1, 65535)
             .Means("Port for WebSocket clients; -1 picks a free one, 0 turns them off.", "0"),
         Option.Checked<ServerOptions>("host", OptionType.String, (o, value, entry, reader) => SetHost(o, (string)value, entry, reader)).Or("net")
             .Means("Address for WebSocket clients.", "0.0.0.0"),
@@ -63,7 +63,7 @@ internal static class WebSocketSchema
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;
-        options = Change(options, webSocket => webSocket with { Port = Port(address.Port) });
+        options = Change(options, webSocket => webSocket with { Port = ListenAddress.ToPort(address.Port) });
         return address.Host is null ? options : SetHost(options, address.Host, entry, reader);
     }
 
@@ -114,8 +114,6 @@ internal static class WebSocketSchema
 
     private static WebSocketOptions SetTimeout(WebSocketOptions options, TimeSpan value) =>
         options with { HandshakeTimeout = value > TimeSpan.Zero ? value : new WebSocketOptions().HandshakeTimeout };
-
-    private static int? Port(int port) => port switch { 0 => null, -1 => 0, _ => port };
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 

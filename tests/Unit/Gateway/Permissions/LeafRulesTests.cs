@@ -13,7 +13,7 @@ public sealed class LeafRulesTests
     public void TheCopyOfAnMqttMessage_PassesOnlyWhereTheMessageDoes(string subject, bool passes)
     {
         var denied = new SubjectPermissions { Deny = ["secret.>"] };
-        var rules = new LeafRules(denied, new UserPermissions { Publish = denied }, new LeafFence([], []), hasDialed: true);
+        var rules = new LeafRules(denied, new UserPermissions { Publish = denied }, new PeerFence([], []), hasDialed: true);
         var bytes = Encoding.UTF8.GetBytes(subject);
         Assert.Equal((passes, !passes), (rules.MaySend(bytes, queueGroup: []), rules.IsKeptOut(bytes)));
     }
@@ -23,7 +23,7 @@ public sealed class LeafRulesTests
     [InlineData(false)]
     public void AnswersToImports_PassAnAllowList_OnlyTowardsTheServerThatWasDialed(bool hasDialed)
     {
-        var rules = new LeafRules(new SubjectPermissions { Allow = ["ok.>"] }, new UserPermissions(), new LeafFence([], []), hasDialed);
+        var rules = new LeafRules(new SubjectPermissions { Allow = ["ok.>"] }, new UserPermissions(), new PeerFence([], []), hasDialed);
         Assert.Equal(hasDialed, rules.MaySend("_R_.a.b"u8, queueGroup: []));
     }
 }

@@ -59,7 +59,7 @@ public sealed class LeafInterestTests
             var outbound = new OutboundQueue(line, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), 1 << 20, time);
             return new Leaf(line, outbound, router, new ConnectionStatistics(Moment.Now(time)))
             {
-                Subjects = new LeafRules(new SubjectPermissions(), new UserPermissions(), new LeafFence([], []), hasDialed: isHub),
+                Subjects = new LeafRules(new SubjectPermissions(), new UserPermissions(), new PeerFence([], []), hasDialed: isHub),
                 MaxPendingBytes = 1 << 20,
                 Origin = Encoding.ASCII.GetBytes(cluster),
                 IsHub = isHub,

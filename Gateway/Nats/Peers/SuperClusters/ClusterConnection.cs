@@ -1,0 +1,26 @@
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports;
+
+namespace Bayou.Gateway.Peers.SuperClusters;
+
+/// <summary>A line between this server and one of another cluster, from the end of the handshake on.</summary>
+internal sealed class ClusterConnection(
+    ConnectionId id, PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics, ClusterTerms terms)
+    : ClusterPeer(id, line, outbound, router, statistics, terms)
+{
+    /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if that is this one.</summary>
+    public ClusterConnect? Login { get; init; }
+
+    /// <summary>Whether this server has dialed, and so sends messages.</summary>
+    public bool IsOutbound => Login is null;
+
+    /// <summary>The read loop, once the connection is served.</summary>
+    public ConnectionReader? Reader { get; set; }
+
+    /// <summary>A store that is slower than the other side slows the connection down: messages without a reply subject would be lost otherwise.</summary>
+    public override IReadControl? ReadControl => Reader;
+
+    /// <summary>The connection's name in log lines.</summary>
+    public override string ToString() => $"{RemoteEndPoint} - gid:{Id}";
+}

@@ -1,0 +1,135 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.SuperClusters;
+
+/// <summary>
+/// Keeps one line to one cluster: dials its servers in random order, so that the lines of many servers are spread over them, and begins again when the line
+/// has ended.
+/// </summary>
+internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, PeerSockets sockets)
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest pause with <see cref="SuperClusterOptions.BacksOff"/>, as in nats-server.</summary>
+    private static readonly TimeSpan LongestBackoff = TimeSpan.FromSeconds(30);
+
+    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+
+    private PeerServices Peers => services.Peers;
+
+    private SuperClusterOptions Options => settings.Options.SuperCluster;
+
+    /// <summary>Runs until <paramref name="stopping"/> is cancelled, or a discovered cluster is given up.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        var backoff = new Backoff(FirstPause, Options.BacksOff ? LongestBackoff : LongestPause, Random.Shared);
+        var (failures, last) = (0, (RouteUrl?)null);
+        while (!stopping.IsCancellationRequested)
+        {
+            failures++;
+            // The server whose line has just ended may be silent, and would delay the others.
+            foreach (var url in services.Mesh.UrlsOf(cluster).Shuffle().OrderBy(url => url == last).ToList())
+            {
+                var begun = Peers.Time.GetTimestamp();
+                if (!stopping.IsCancellationRequested && await TryServeAsync(url, stopping))
+                {
+                    (failures, last) = (0, url);
+                    if (Peers.Time.GetElapsedTime(begun) > LongestPause)
+                    {
+                        backoff.Reset();
+                    }
+
+                    break;
+                }
+            }
+
+            if (failures > Options.ConnectRetries && services.Mesh.TryForget(cluster))
+            {
+                return;
+            }
+
+            await Task.Delay(backoff.Next(), Peers.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Connects, and serves the line until it ends. False if the server has not accepted it.</summary>
+    private async Task<bool> TryServeAsync(RouteUrl url, CancellationToken stopping)
+    {
+        try
+        {
+            var tls = settings.Now.FindClusterTls(cluster.Name);
+            await using var transport = await sockets.ConnectAsync(await ResolveAsync(url, stopping), tls, cluster.TlsNameOf(url), stopping);
+            var info = await LogInAsync(new PeerHandshake(transport), url, isEncrypted: tls is not null, stopping);
+            services.Mesh.OnDescribed(cluster, info);
+            using var session = new ClusterSession(transport, info, services, cluster, login: null);
+            await session.RunAsync(stopping);
+            var reason = cluster.Refusal ?? session.Error ?? ClosedReasons.Text(session.Line.ClosedReason!.Value);
+            if (session.HasAnswered && cluster.Refusal is null)
+            {
+                _reported.Clear();
+                cluster.Problem = $"{url.Address}: {reason}";
+                return true;
+            }
+
+            Report(url, reason, stopping);
+        }
+        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        {
+            Report(url, e is OperationCanceledException ? "no answer in time" : e.Message, stopping);
+        }
+        catch (Exception e)
+        {
+            // Whatever has failed, a cluster that nothing dials any more is cut off until this server is restarted.
+            LogFault(Peers.Logger, cluster.Name, e);
+        }
+
+        return false;
+    }
+
+    /// <summary>One address at a time, another for each attempt: one that is silent would use up the time of all.</summary>
+    private static async Task<IPEndPoint> ResolveAsync(RouteUrl url, CancellationToken stopping) =>
+        (IPAddress.TryParse(url.Host, out var given) ? [given] : await Dns.GetHostAddressesAsync(url.Host, stopping)) is [_, ..] addresses
+            ? new IPEndPoint(addresses[Random.Shared.Next(addresses.Length)], url.Port)
+            : throw new IOException("the host has no address");
+
+    /// <summary>Checks the other server's greeting, and sends the login. Nothing confirms that but the first PONG.</summary>
+    private async Task<ClusterInfo> LogInAsync(PeerHandshake handshake, RouteUrl url, bool isEncrypted, CancellationToken stopping)
+    {
+        using var timeout = new CancellationTokenSource(TimerRange.Fit(Options.AuthTimeout), Peers.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+        var info = ClusterInfo.Read(await handshake.ReadInfoJsonAsync(either.Token));
+        var problem = string.IsNullOrEmpty(info.Gateway) ? "that is not the port of its gateway block"
+            : info.Gateway != cluster.Name ? $"its cluster is called {GoQuote.Quote(Encoding.UTF8.GetBytes(info.Gateway))}: write that name into gateways"
+            : services.Description.FindMismatch(info) ?? services.Mesh.Reconsider(cluster, info.ServerId ?? "");
+        if (problem is not null)
+        {
+            throw new IOException(problem);
+        }
+
+        var connect = services.Description.Introduce(url.User is null ? cluster.Login : url, isEncrypted);
+        await handshake.SendAsync([.. connect.ToLine(), .. services.Description.Describe().ToLine()]);
+        return info;
+    }
+
+    /// <summary>Logs each reason once per outage at a level that operators see.</summary>
+    private void Report(RouteUrl url, string reason, CancellationToken stopping)
+    {
+        cluster.Problem = $"{url.Address}: {reason}";
+        var isNew = !stopping.IsCancellationRequested && _reported.Count < RemoteCluster.MaxServers && _reported.Add(cluster.Problem);
+        LogFailed(Peers.Logger, isNew ? LogLevel.Error : LogLevel.Debug, cluster.Name, url.Address, reason);
+    }
+
+    [LoggerMessage(EventId = 1546, Message = "Error connecting to gateway \"{Cluster}\" at {Address}: {Reason}")]
+    private static partial void LogFailed(ILogger logger, LogLevel level, string cluster, string address, string reason);
+
+    [LoggerMessage(1547, LogLevel.Error, "Gateway connection to \"{Cluster}\" failed, and is tried again")]
+    private static partial void LogFault(ILogger logger, string cluster, Exception exception);
+}

@@ -1,0 +1,412 @@
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Peers.SuperClusters;
+
+/// <summary>Chooses the part of this server that gets a message which another Bayou cluster has sent to an address.</summary>
+public interface IAddressedReceiver
+{
+    /// <summary>Returns the subscriber for a message; null drops it. Runs on the read loop of the line, and must neither block nor throw.</summary>
+    IInternalSubscriber? Find(Account account, ReadOnlySpan<byte> address, in PublishedMessage message);
+}
+
+/// <summary>The other clusters of the super-cluster, and the lines to them: one that this server dials to each, and those that they dial. Any thread.</summary>
+public sealed class SuperClusterMesh : IClusterName
+{
+    /// <summary>Limit on discovered clusters; more than any super-cluster has.</summary>
+    private const int MaxDiscovered = 256;
+
+    private const int MaxNameBytes = 255;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, RemoteCluster> _clusters = new(StringComparer.Ordinal);
+    private readonly HashSet<ClusterConnection> _inbound = [];
+
+    /// <summary>Clusters that a reload has removed. They would come back at once, since their servers dial this one.</summary>
+    private readonly HashSet<string> _removed = new(StringComparer.Ordinal);
+
+    private readonly CurrentSettings _settings;
+    private readonly LocalInterest _interest;
+    private readonly ReplyWays _ways;
+    private readonly ClusterDescription _description;
+    private readonly RouteMesh? _routes;
+    private Action<RemoteCluster>? _dial;
+    private RouteConnection[] _toldRoutes = [];
+    private string[] _toldUrls = [];
+    private bool _isStopping;
+
+    internal SuperClusterMesh(CurrentSettings settings, LocalInterest interest, ClusterDescription description, RouteMesh? routes)
+    {
+        (_settings, _interest, _ways, _description, _routes) = (settings, interest, interest.Ways!, description, routes);
+        Calls = new ClusterCalls(this);
+        FollowConfigured();
+        routes?.Changed += FollowRoutes;
+        routes?.ClusterHeardOf += OnHeardOf;
+    }
+
+    /// <summary>Raised when a cluster has become known, has come into reach or has left it. Handlers must neither block nor throw.</summary>
+    public event Action? Changed;
+
+    /// <summary>The name of this server's cluster.</summary>
+    public string Name => Options.Name;
+
+    /// <summary>A snapshot of the other clusters: those in reach first, by their round trips.</summary>
+    public IReadOnlyList<ClusterState> Clusters
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return
+                [
+                    .. _clusters.Values.Select(StateOf).OrderBy(static state => (!state.IsInReach, state.RoundTripTime))
+                        .ThenBy(static state => state.Name, StringComparer.Ordinal),
+                ];
+            }
+        }
+    }
+
+    /// <summary>Takes the messages of <see cref="InternalPublisher.SendTo"/>; null drops them.</summary>
+    public IAddressedReceiver? Receiver { get; set; }
+
+    public ClusterCalls Calls { get; }
+
+    /// <summary>A snapshot of the lines in use, in both directions.</summary>
+    internal ClusterConnection[] Lines
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _clusters.Values.Select(static cluster => cluster.Outbound).OfType<ClusterConnection>(), .. _inbound];
+            }
+        }
+    }
+
+    string IClusterName.ClusterName => Name;
+
+    bool IClusterName.IsClusterNameDynamic => false;
+
+    private SuperClusterOptions Options => _settings.Options.SuperCluster;
+
+    /// <summary>Whether a text can be the name of a cluster, which stands in lines of the log and in headers.</summary>
+    public static bool IsName(string? name) => name is { Length: > 0 } && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes
+        && !name.Any(static one => char.IsWhiteSpace(one) || char.IsControl(one));
+
+    /// <summary>Finds the line over which messages go to a cluster; null while that is out of reach.</summary>
+    public ClusterPeer? Find(string cluster)
+    {
+        foreach (var line in _ways.Lines)
+        {
+            if (line.Terms.Cluster == cluster && !line.IsClosed)
+            {
+                return line;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Has every known cluster dialed, and from now on each new one. <paramref name="dial"/> is called under the lock.</summary>
+    internal void Begin(Action<RemoteCluster> dial)
+    {
+        lock (_gate)
+        {
+            _dial = dial;
+            foreach (var cluster in _clusters.Values)
+            {
+                dial(cluster);
+            }
+        }
+    }
+
+    /// <summary>Applies reloaded options. Removed clusters lose their lines, and so do servers whose login no longer holds.</summary>
+    internal void Follow()
+    {
+        FollowConfigured();
+        foreach (var line in Lines.Where(static line => !line.IsOutbound))
+        {
+            if (!Admits(line.Terms.Cluster) || !ClusterAcceptor.Accepts(Options, line.Login!))
+            {
+                line.CloseAfterFlush(ClosedReason.WrongGateway);
+            }
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>Whether the servers of a cluster may connect to this one.</summary>
+    internal bool Admits(string name)
+    {
+        lock (_gate)
+        {
+            return _clusters.TryGetValue(name, out var known) ? known.Refusal is null : MayDiscover(name);
+        }
+    }
+
+    internal RouteUrl[] UrlsOf(RemoteCluster cluster)
+    {
+        lock (_gate)
+        {
+            return cluster.FindUrls(withDiscovered: !Options.IgnoresDiscovered);
+        }
+    }
+
+    /// <summary>Takes the addresses of a cluster that another server has named, and dials it if it is new.</summary>
+    internal void OnHeardOf(string name, IReadOnlyList<string>? urls)
+    {
+        bool isNew;
+        lock (_gate)
+        {
+            isNew = Discover(name, urls);
+        }
+
+        if (isNew)
+        {
+            Changed?.Invoke();
+        }
+    }
+
+    /// <summary>Takes the addresses that a server names for its own cluster.</summary>
+    internal void OnDescribed(RemoteCluster cluster, ClusterInfo info)
+    {
+        lock (_gate)
+        {
+            cluster.Discover(info.GatewayUrls, areAll: true);
+        }
+    }
+
+    /// <summary>Registers a line that another server has dialed. It hears of this cluster's interest, and of the other clusters.</summary>
+    internal void AddInbound(ClusterConnection line, ClusterInfo info)
+    {
+        lock (_gate)
+        {
+            _inbound.Add(line);
+            if (_isStopping || !Admits(line.Terms.Cluster))
+            {
+                line.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
+                return;
+            }
+
+            _interest.Join(line);
+            Discover(line.Terms.Cluster, info.GatewayUrls);
+            _clusters.GetValueOrDefault(line.Terms.Cluster)?.Terms ??= line.Terms;
+            // A route may have come since the greeting.
+            line.Send(_description.Describe().ToLine());
+            foreach (var other in _clusters.Values.Where(other => other.Name != line.Terms.Cluster && other.Refusal is null))
+            {
+                line.Send(_description.Name(other.Name, AddressesOf(other)).ToLine());
+            }
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>Registers a line that this server has dialed, once the other server has answered on it.</summary>
+    internal void AddOutbound(RemoteCluster cluster, ClusterConnection line)
+    {
+        lock (_gate)
+        {
+            if (line.IsClosed)
+            {
+                return;
+            }
+
+            (cluster.Outbound, cluster.Terms, cluster.Problem) = (line, line.Terms, null);
+            _ways.Lines = [.. _ways.Lines, line];
+            Array.ForEach(_toldRoutes, route => Introduce(cluster, route));
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>Forgets a line that has ended.</summary>
+    internal void Remove(ClusterConnection line, RemoteCluster? cluster)
+    {
+        _interest.Leave(line);
+        lock (_gate)
+        {
+            if (cluster?.Outbound == line)
+            {
+                cluster.Outbound = null;
+                cluster.FormerDroppedCount += line.DroppedCount;
+                _ways.Lines = Array.FindAll(_ways.Lines, other => other != line);
+            }
+            else if (!_inbound.Remove(line))
+            {
+                return;
+            }
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>Closes the lines of a cluster in both directions, for a reason that holds for as long as one of its servers runs.</summary>
+    internal void Refuse(RemoteCluster cluster, string serverId, string reason)
+    {
+        lock (_gate)
+        {
+            if (cluster.RefusedServers.Count == RemoteCluster.MaxServers)
+            {
+                cluster.RefusedServers.Clear();
+            }
+
+            cluster.Refusal = cluster.RefusedServers[serverId] = reason;
+        }
+
+        foreach (var line in Lines.Where(line => line.Terms.Cluster == cluster.Name))
+        {
+            line.CloseAfterFlush(ClosedReason.WrongGateway);
+        }
+    }
+
+    /// <summary>Returns why a server was refused before; null if it was not, and then its cluster may connect again.</summary>
+    internal string? Reconsider(RemoteCluster cluster, string serverId)
+    {
+        lock (_gate)
+        {
+            return cluster.Refusal = cluster.RefusedServers.GetValueOrDefault(serverId);
+        }
+    }
+
+    /// <summary>Forgets a discovered cluster that cannot be reached. False if it is configured, refused, or connected to this server.</summary>
+    internal bool TryForget(RemoteCluster cluster)
+    {
+        lock (_gate)
+        {
+            if (cluster is not { Configured: null, Refusal: null } || _inbound.Any(line => line.Terms.Cluster == cluster.Name))
+            {
+                return false;
+            }
+
+            Drop(cluster);
+        }
+
+        Changed?.Invoke();
+        return true;
+    }
+
+    /// <summary>Closes later inbound lines at once, and returns those that are open.</summary>
+    internal ClusterConnection[] StopInbound()
+    {
+        lock (_gate)
+        {
+            _isStopping = true;
+            return [.. _inbound];
+        }
+    }
+
+    private bool MayDiscover(string name) => Options is { RejectsUnknown: false, IgnoresDiscovered: false } && IsName(name) && name != Name
+        && !_removed.Contains(name) && _clusters.Count < Options.Clusters.Count + MaxDiscovered;
+
+    /// <summary>Returns whether the cluster is new.</summary>
+    private bool Discover(string name, IReadOnlyList<string>? urls)
+    {
+        var cluster = _clusters.GetValueOrDefault(name) ?? new RemoteCluster(name);
+        cluster.Discover(urls, areAll: false);
+        return cluster.Discovered.Length > 0 && MayDiscover(name) && TryAdd(cluster);
+    }
+
+    private bool TryAdd(RemoteCluster cluster)
+    {
+        if (!_clusters.TryAdd(cluster.Name, cluster))
+        {
+            return false;
+        }
+
+        _dial?.Invoke(cluster);
+        return true;
+    }
+
+    private void Drop(RemoteCluster cluster)
+    {
+        if (cluster.Dropped.TrySetResult())
+        {
+            _clusters.Remove(cluster.Name);
+        }
+    }
+
+    private void FollowConfigured()
+    {
+        lock (_gate)
+        {
+            var wanted = Options.Clusters.Where(options => options.Name != Name).ToDictionary(static options => options.Name, StringComparer.Ordinal);
+            foreach (var cluster in _clusters.Values.Where(cluster => !wanted.ContainsKey(cluster.Name)).ToList())
+            {
+                if (cluster.Configured is not null)
+                {
+                    _removed.Add(cluster.Name);
+                }
+
+                if (cluster.Configured is not null || Options.RejectsUnknown || Options.IgnoresDiscovered)
+                {
+                    Drop(cluster);
+                }
+            }
+
+            foreach (var (name, options) in wanted)
+            {
+                var cluster = _clusters.GetValueOrDefault(name) ?? new RemoteCluster(name);
+                cluster.Configured = options;
+                _removed.Remove(name);
+                TryAdd(cluster);
+            }
+        }
+    }
+
+    /// <summary>Tells new servers of this cluster about the other clusters, and those about the addresses of this one.</summary>
+    private void FollowRoutes()
+    {
+        lock (_gate)
+        {
+            var routes = Array.FindAll(_routes!.Routes, static route => route.ServerHash is not null);
+            _ways.Routes = [.. routes];
+            foreach (var route in routes.Except(_toldRoutes))
+            {
+                foreach (var cluster in _clusters.Values.Where(static cluster => cluster.Outbound is not null))
+                {
+                    Introduce(cluster, route);
+                }
+            }
+
+            _toldRoutes = routes;
+            if (_description.Urls is var urls && !urls.SequenceEqual(_toldUrls))
+            {
+                _toldUrls = urls;
+                var info = _description.Describe().ToLine();
+                foreach (var line in _inbound)
+                {
+                    line.Send(info);
+                }
+            }
+        }
+    }
+
+    /// <summary>Names a cluster to another server of this one, which tells that INFO from a description by an id that is not the route's.</summary>
+    private void Introduce(RemoteCluster cluster, RouteConnection route)
+    {
+        var gossip = _description.Name(cluster.Name, AddressesOf(cluster));
+        route.Send((gossip with { ServerId = "GW" + gossip.ServerId }).ToLine());
+    }
+
+    private string[] AddressesOf(RemoteCluster cluster) => Array.ConvertAll(UrlsOf(cluster), static url => url.Address);
+
+    private ClusterState StateOf(RemoteCluster cluster)
+    {
+        var line = cluster.Outbound is { IsClosed: false } open ? open : null;
+        var inbound = _inbound.Where(other => other.Terms.Cluster == cluster.Name).ToList();
+        return new ClusterState(cluster.Name, cluster.Configured is not null, line is not null, line?.Distance ?? TimeSpan.Zero, cluster.Terms)
+        {
+            InboundCount = inbound.Count,
+            Problem = line is null ? cluster.Refusal ?? cluster.Problem : null,
+            PendingBytes = line?.PendingBytes ?? 0,
+            SentCount = line?.Outbound.DeliveredMessageCount ?? 0,
+            ReceivedCount = inbound.Sum(static other => other.Statistics.InMessageCount),
+            DroppedCount = cluster.FormerDroppedCount + (cluster.Outbound?.DroppedCount ?? 0),
+        };
+    }
+}

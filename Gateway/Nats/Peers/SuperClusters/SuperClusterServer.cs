@@ -1,0 +1,70 @@
+using System.Net;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports.Sockets;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.SuperClusters;
+
+/// <summary>Keeps the other clusters dialed, from the moment when the server listens until it stops.</summary>
+internal sealed partial class SuperClusterServer(
+    ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, ReceiveBufferPool pool, LocalInterest interest) : BackgroundService
+{
+    private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly List<Task> _dials = [];
+    private readonly PeerSockets _sockets = new("gateway", DialTimeout, pool, services.Peers.Time) { ArePaced = true };
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        try
+        {
+            var listening = (IPEndPoint)(await listeners.SuperCluster.WaitAsync(stoppingToken)).EndPoint;
+            LogListening(services.Peers.Logger, services.Mesh.Name, listening);
+        }
+        catch (IOException)
+        {
+            // A port is taken, which the code that starts the server reports.
+            return;
+        }
+
+        services.Mesh.Begin(cluster => Begin(cluster, stoppingToken));
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            await Task.Delay(ReplyWays.Lifetime / 2, services.Peers.Time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            interest.Ways!.Expire();
+        }
+
+        Task dials;
+        lock (_gate)
+        {
+            dials = Task.WhenAll(_dials);
+        }
+
+        await dials;
+    }
+
+    private void Begin(RemoteCluster cluster, CancellationToken stopping)
+    {
+        lock (_gate)
+        {
+            _dials.RemoveAll(static dial => dial.IsCompleted);
+            _dials.Add(DialAsync(cluster, stopping));
+        }
+    }
+
+    private async Task DialAsync(RemoteCluster cluster, CancellationToken stopping)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var dialing = new ClusterDialer(cluster, services, settings, _sockets).RunAsync(end.Token);
+        await Task.WhenAny(dialing, cluster.Dropped.Task);
+        await end.CancelAsync();
+        await dialing;
+    }
+
+    [LoggerMessage(1548, LogLevel.Information, "Gateway name is {Name}; listening for gateway connections on {Address}")]
+    private static partial void LogListening(ILogger logger, string name, IPEndPoint address);
+}

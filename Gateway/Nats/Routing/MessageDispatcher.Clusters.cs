@@ -1,0 +1,118 @@
+using System.Runtime.CompilerServices;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>The steps for messages to and from other clusters. None is inlined, so that other messages pay nothing for them.</summary>
+internal sealed partial class MessageDispatcher
+{
+    /// <summary>Room for a reply subject with its way in front.</summary>
+    private byte[] _way = [];
+
+    /// <summary>Queues a message that came from another cluster.</summary>
+    public void Dispatch(in PublishedMessage message, ClusterSource source) => Dispatch<ClusterSource, Untraced>(message, source);
+
+    /// <summary>Queues a message for one line or route, whatever interest it has.</summary>
+    public PublishOutcome SendTo(Peer peer, in PublishedMessage message, scoped ReadOnlySpan<byte> queueGroups)
+    {
+        Span<byte> digits = stackalloc byte[MaxSizeDigits];
+        var tally = new Tally();
+        if (Trace is null)
+        {
+            Relay(peer, message, queueGroups, PlainSizeDigits(message, digits), ref tally);
+        }
+        else
+        {
+            RelayTraced(peer, origin: default, message, queueGroups, ref tally);
+        }
+
+        return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
+    }
+
+    /// <summary>Passes an answer with a way in front to the server at its end, or delivers it if that is this one.</summary>
+    public void DispatchAnswer(in PublishedMessage message, Peer sender, ReadOnlySpan<byte> wayOfReply)
+    {
+        var ways = _router.Ways!;
+        if (!ways.LeadsHere(message.Subject))
+        {
+            return;
+        }
+
+        if (sender is ClusterPeer && ways.FindRoute(message.Subject) is { } route)
+        {
+            SendTo(route, wayOfReply.IsEmpty ? message : message with { ReplyTo = wayOfReply }, queueGroups: default);
+            return;
+        }
+
+        var plain = message.Subject[ReplyWays.PrefixBytes..];
+        Dispatch<AnswerSource, Untraced>(message.As(plain), new AnswerSource(isOfService: plain.StartsWith("_R_."u8)));
+    }
+
+    /// <summary>Gives a message to one part of this server, whatever it has subscribed to.</summary>
+    public void Deliver(IInternalSubscriber subscriber, in PublishedMessage message)
+    {
+        subscriber.OnMessage(message);
+        RememberTouched(subscriber);
+    }
+
+    /// <summary>The member of a queue group in the nearest cluster that the message can reach; null for none.</summary>
+    private static PeerSubscription? FindNearest<TSource>(PeerSubscription[] remotes, TSource source)
+        where TSource : struct, IMessageSource, allows ref struct
+    {
+        var (nearest, shortest) = ((PeerSubscription?)null, TimeSpan.MaxValue);
+        foreach (var remote in remotes)
+        {
+            if (remote.Peer is ClusterPeer { IsClosed: false } line && line.Distance <= shortest && source.Reaches(line))
+            {
+                (nearest, shortest) = (remote, line.Distance);
+            }
+        }
+
+        return nearest;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RelayToCluster(
+        ClusterPeer line, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    {
+        if (line.Admits(message))
+        {
+            var encoder = new RouteEncoder(_account, queueGroups, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && line.TakesHeaders);
+            var result = message.ReplyTo.IsEmpty || !NeedsWay(message.ReplyTo)
+                ? line.Outbound.Append(message, ref encoder)
+                : AppendWithWay(line, message, ref encoder);
+            if (result == AppendResult.Refused)
+            {
+                return;
+            }
+
+            line.Trace?.OnRelayed(_account, message, queueGroups, plainSizeDigits, encoder.WithHeaders);
+            Settle(line, result);
+        }
+
+        tally.Add(line, message);
+    }
+
+    private bool NeedsWay(ReadOnlySpan<byte> replyTo) => _router.Ways!.IsYoung(_router.LastSubscribed) && _router.Ways.IsYoung(Match(replyTo).Since);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private AppendResult AppendWithWay(ClusterPeer line, in PublishedMessage message, scoped ref RouteEncoder encoder)
+    {
+        var length = ReplyWays.PrefixBytes + message.ReplyTo.Length;
+        if (_way.Length < length)
+        {
+            _way = new byte[2 * length];
+            _router.Ways!.Prefix.CopyTo(_way, 0);
+        }
+
+        message.ReplyTo.CopyTo(_way.AsSpan(ReplyWays.PrefixBytes));
+        return line.Outbound.Append(message with { ReplyTo = _way.AsSpan(0, length) }, ref encoder);
+    }
+
+    /// <summary>Passes a request on to a route with the way of its reply, which the server there remembers for its own responders.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RelayWithWay<TTracing>(
+        Peer route, ReadOnlySpan<byte> way, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TTracing : struct, ITracing =>
+        Relay<TTracing>(route, origin: default, message with { ReplyTo = way }, queueGroups, plainSizeDigits, ref tally);
+}

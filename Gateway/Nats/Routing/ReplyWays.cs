@@ -1,0 +1,144 @@
+using System.Text;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>
+/// The ways back of requests between clusters. A request can be faster than the interest in its reply subject, so while that interest is young the requester's
+/// server puts the way in front: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. For a moment this class stands in for the interest, and
+/// answers go to that server alone, which delivers them to all others. Any thread.
+/// </summary>
+internal sealed class ReplyWays(string cluster, string serverId, TimeProvider time)
+{
+    /// <summary>Length of <c>_GR_.cluster.server.</c>.</summary>
+    public const int PrefixBytes = 19;
+
+    /// <summary>Requests that are remembered; the oldest are forgotten first.</summary>
+    public const int MaxCount = 16 * 1024;
+
+    /// <summary>Time in which the interest follows its request.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(2);
+
+    private const int HashBytes = 6;
+    private const int StampsPerSecond = 4;
+
+    private readonly long _start = time.GetTimestamp();
+    private readonly Lock _gate = new();
+    private readonly HashSet<(SubjectRouter Router, Interest Subject)> _known = [];
+    private readonly Queue<(SubjectRouter Router, InternalSubscription StandIn, int Since)> _oldestFirst = new();
+    private volatile ClusterPeer[] _lines = [];
+    private volatile Peer[] _routes = [];
+
+    /// <summary>The way to this server.</summary>
+    public byte[] Prefix { get; } = [.. "_GR_."u8, .. Hash(cluster), (byte)'.', .. Hash(serverId), (byte)'.'];
+
+    /// <summary>The time for <see cref="Subscription.Since"/>; never 0.</summary>
+    public int Now => 1 + (int)(time.GetElapsedTime(_start).TotalSeconds * StampsPerSecond);
+
+    /// <summary>The outbound lines to the clusters in reach.</summary>
+    public ClusterPeer[] Lines
+    {
+        get => _lines;
+        set => _lines = value;
+    }
+
+    /// <summary>The routes to the other servers of the cluster.</summary>
+    public Peer[] Routes
+    {
+        get => _routes;
+        set => _routes = value;
+    }
+
+    /// <summary>The short form of a cluster's name or a server's id.</summary>
+    public static byte[] Hash(string name) => Encoding.ASCII.GetBytes(NameHash.Of(name), 0, HashBytes);
+
+    /// <summary>Whether a subject is one by which the servers of a super-cluster send replies to each other.</summary>
+    public static bool IsWay(ReadOnlySpan<byte> subject) => subject.StartsWith("_GR_."u8) || subject.StartsWith("$GR."u8);
+
+    public static bool HasWay(ReadOnlySpan<byte> subject) => subject.Length > PrefixBytes && subject.StartsWith("_GR_."u8);
+
+    /// <summary>Whether other clusters may not have heard of a subscription from this time.</summary>
+    public bool IsYoung(int since) => since > 0 && Now - since <= Lifetime.TotalSeconds * StampsPerSecond;
+
+    /// <summary>Whether a way leads to this cluster.</summary>
+    public bool LeadsHere(ReadOnlySpan<byte> way) => ClusterOf(way).SequenceEqual(ClusterOf(Prefix));
+
+    /// <summary>Finds the route to the server at the end of a way; null if that is this one, or is gone.</summary>
+    public Peer? FindRoute(ReadOnlySpan<byte> way)
+    {
+        foreach (var route in _routes)
+        {
+            if (way.Slice(PrefixBytes - HashBytes - 1, HashBytes).SequenceEqual(route.ServerHash))
+            {
+                return route.Target;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Remembers the way in front of a reply subject, unless the requester's interest has arrived.</summary>
+    public void Remember(SubjectRouter router, ReadOnlySpan<byte> way)
+    {
+        var plain = way[PrefixBytes..];
+        if (FindLine(way) is not { } line || !SubjectRules.IsValidLiteral(plain) || !PeerSubscriptions.IsShallow(plain) || line.Fence.KeptIn.Match(plain)
+            || HasArrived(line, router.Account, plain))
+        {
+            return;
+        }
+
+        var standIn = new InternalSubscription(plain.ToArray(), new ReplyWay(line, way.ToArray()), InterestScope.OwnClients);
+        lock (_gate)
+        {
+            if (_known.Add((router, new Interest(standIn.Subject, QueueGroup: null))))
+            {
+                _oldestFirst.Enqueue((router, standIn, Now));
+                router.AddStandIn(standIn);
+                Expire();
+            }
+        }
+    }
+
+    /// <summary>Forgets the requests whose time is over.</summary>
+    public void Expire()
+    {
+        lock (_gate)
+        {
+            while (_oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count > MaxCount || !IsYoung(oldest.Since)))
+            {
+                _oldestFirst.Dequeue();
+                _known.Remove((oldest.Router, new Interest(oldest.StandIn.Subject, QueueGroup: null)));
+                oldest.Router.Unsubscribe(oldest.StandIn);
+            }
+        }
+    }
+
+    private static ReadOnlySpan<byte> ClusterOf(ReadOnlySpan<byte> way) => way.Slice("_GR_."u8.Length, HashBytes);
+
+    /// <summary>Whether a line has interest in a subject, or in the inbox that it belongs to. Wider patterns are those of observers.</summary>
+    private static bool HasArrived(ClusterPeer line, byte[] account, ReadOnlySpan<byte> subject)
+    {
+        var inbox = subject[..(subject.LastIndexOf(SubjectRules.Separator) + 1)];
+        return line.Subscriptions.Contains(account, subject) || (inbox.Count(SubjectRules.Separator) > 1
+            && (line.Subscriptions.Contains(account, [.. inbox, (byte)'*']) || line.Subscriptions.Contains(account, [.. inbox, (byte)'>'])));
+    }
+
+    private ClusterPeer? FindLine(ReadOnlySpan<byte> way)
+    {
+        foreach (var line in _lines)
+        {
+            if (ClusterOf(way).SequenceEqual(line.ClusterHash))
+            {
+                return line;
+            }
+        }
+
+        return null;
+    }
+}
+
+/// <summary>Sends the answers to one request to the requester's server.</summary>
+internal sealed class ReplyWay(ClusterPeer line, byte[] way) : IForwarder
+{
+    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) => dispatcher.SendTo(line, message.As(way), queueGroups: default);
+}
