@@ -35,6 +35,9 @@ public sealed partial class RawClient : IDisposable
         return new RawClient(socket);
     }
 
+    /// <summary>Waits for a server that dials.</summary>
+    public static async Task<RawClient> AcceptAsync(TcpListener listener) => new(await listener.AcceptSocketAsync().WaitAsync(Timeout));
+
     public Task SendAsync(string text) => SendAsync(Encoding.Latin1.GetBytes(text));
 
     public async Task SendAsync(ReadOnlyMemory<byte> bytes)

@@ -90,7 +90,7 @@ internal sealed class ServerDescription
             Nonce = nonce,
             Cluster = _cluster?.ClusterName,
             IsClusterDynamic = _cluster is { IsClusterNameDynamic: true },
-            ConnectUrls = _cluster is null || settings.Options.Cluster!.NoAdvertise ? null
+            ConnectUrls = _cluster is null || settings.Options.Cluster is not { NoAdvertise: false } ? null
                 : (isWebSocket ? _urls.WebSockets : _urls)?.All,
             IsLameDuck = _isLameDuck || isSentAway,
             IsConnectInfo = account is not null,

@@ -17,7 +17,7 @@ internal interface IMessageSource
     /// <summary>The leaf cluster that the message came from, and does not go back to; empty for none.</summary>
     ReadOnlySpan<byte> Origin { get; }
 
-    /// <summary>The reply subject with its way in front, as routes get it; empty for none. See <see cref="ReplyWays"/>.</summary>
+    /// <summary>The reply subject with its way in front, as routes and leaves get it; empty for none. See <see cref="ReplyWays"/>.</summary>
     ReadOnlySpan<byte> Way { get; }
 
     bool Reaches(Peer peer);
@@ -68,17 +68,19 @@ internal readonly struct MappedLeafSource(Peer sender) : IMessageSource
 /// <param name="sender">The connection over which the message came.</param>
 /// <param name="queueGroups">Names of the queue groups that the sender has left to this server, separated by blanks.</param>
 /// <param name="origin">The leaf cluster that the message came from; empty for none.</param>
-internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> origin = default) : IMessageSource
+/// <param name="way">The reply subject with its way; empty if it has none.</param>
+internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> origin = default, ReadOnlySpan<byte> way = default)
+    : IMessageSource
 {
     private readonly ReadOnlySpan<byte> _queueGroups = queueGroups;
 
     public bool LeavesServer => sender.FeedsPeers;
 
-    public bool ReachesRoutes => sender is { Kind: ConnectionKind.Leaf, IsHub: false };
+    public bool ReachesRoutes => sender is { Kind: ConnectionKind.Leaf, IsHub: false } or { Kind: ConnectionKind.SuperCluster };
 
     public ReadOnlySpan<byte> Origin { get; } = origin;
 
-    public ReadOnlySpan<byte> Way => default;
+    public ReadOnlySpan<byte> Way { get; } = way;
 
     public bool Reaches(Peer peer) => sender.ForwardsTo(peer) && !peer.IsOf(Origin);
 
@@ -90,7 +92,7 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
             ? HasWord(_queueGroups, group)
             : sender.IsIn(subscription.Scope);
 
-    public static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
+    private static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
     {
         foreach (var range in words.SplitAny((byte)' ', (byte)'\t'))
         {
@@ -102,29 +104,6 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
 
         return false;
     }
-}
-
-/// <summary>A server of another cluster.</summary>
-/// <param name="line">The connection over which the message came.</param>
-/// <param name="queueGroups">Names of the queue groups that the sender has left to this cluster, separated by blanks.</param>
-/// <param name="way">The reply subject with its way; empty if it has none.</param>
-internal readonly ref struct ClusterSource(ClusterPeer line, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> way) : IMessageSource
-{
-    private readonly ReadOnlySpan<byte> _queueGroups = queueGroups;
-
-    public bool LeavesServer => true;
-
-    public bool ReachesRoutes => true;
-
-    public ReadOnlySpan<byte> Origin => default;
-
-    public ReadOnlySpan<byte> Way { get; } = way;
-
-    public bool Reaches(Peer peer) => line.ForwardsTo(peer);
-
-    public bool Reaches(QueueGroupMatch group) => !_queueGroups.IsEmpty && PeerSource.HasWord(_queueGroups, group.Name);
-
-    public bool Reaches(InternalSubscription subscription) => line.IsIn(subscription.Scope);
 }
 
 /// <summary>The end of a reply's way. No other server has seen the answer, so it goes on like a client's message, but past imports and mappings.</summary>

@@ -104,4 +104,7 @@ public enum InterestScope
 
     /// <summary>Messages of this server's own clients, and those that enter the cluster here from another cluster of its super-cluster.</summary>
     OtherClusters,
+
+    /// <summary>Messages of this server's own clients, and no others.</summary>
+    Local,
 }

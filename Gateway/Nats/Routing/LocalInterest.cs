@@ -152,7 +152,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
     /// <summary>Null for a subscription that no peer will ever hear of: it is not counted, and costs neither memory nor the lock.</summary>
     private InterestSource? SourceOf(Subscription subscription) => subscription switch
     {
-        InternalSubscription { Scope: InterestScope.Expected or InterestScope.Unannounced } => null,
+        InternalSubscription { Scope: InterestScope.Expected or InterestScope.Unannounced or InterestScope.Local } => null,
         InternalSubscription { Scope: InterestScope.OwnClients } => hasLeaves ? LeafServices : null,
         InternalSubscription own => new(own.Scope),
         PeerSubscription remote => hasLeaves || (ways is not null && remote.Peer is not ClusterPeer)

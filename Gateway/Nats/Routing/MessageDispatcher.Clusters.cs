@@ -9,9 +9,6 @@ internal sealed partial class MessageDispatcher
     /// <summary>Room for a reply subject with its way in front.</summary>
     private byte[] _way = [];
 
-    /// <summary>Queues a message that came from another cluster.</summary>
-    public void Dispatch(in PublishedMessage message, ClusterSource source) => Dispatch<ClusterSource, Untraced>(message, source);
-
     /// <summary>Queues a message for one line or route, whatever interest it has.</summary>
     public PublishOutcome SendTo(Peer peer, in PublishedMessage message, scoped ReadOnlySpan<byte> queueGroups)
     {
@@ -33,6 +30,17 @@ internal sealed partial class MessageDispatcher
     public void DispatchAnswer(in PublishedMessage message, Peer sender, ReadOnlySpan<byte> wayOfReply)
     {
         var ways = _router.Ways!;
+        var plain = message.Subject[ReplyWays.PrefixBytes..];
+        if (sender is LeafPeer)
+        {
+            if (ways.FindLine(message.Subject) is { } line && !line.Fence.KeptIn.Match(plain))
+            {
+                SendTo(line, message, queueGroups: default);
+            }
+
+            return;
+        }
+
         if (!ways.LeadsHere(message.Subject))
         {
             return;
@@ -44,7 +52,6 @@ internal sealed partial class MessageDispatcher
             return;
         }
 
-        var plain = message.Subject[ReplyWays.PrefixBytes..];
         Dispatch<AnswerSource, Untraced>(message.As(plain), new AnswerSource(isOfService: plain.StartsWith("_R_."u8)));
     }
 
@@ -109,10 +116,10 @@ internal sealed partial class MessageDispatcher
         return line.Outbound.Append(message with { ReplyTo = _way.AsSpan(0, length) }, ref encoder);
     }
 
-    /// <summary>Passes a request on to a route with the way of its reply, which the server there remembers for its own responders.</summary>
+    /// <summary>Passes a request on with the way of its reply, which the next server remembers for its own responders.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RelayWithWay<TTracing>(
-        Peer route, ReadOnlySpan<byte> way, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        Peer peer, ReadOnlySpan<byte> way, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
         where TTracing : struct, ITracing =>
-        Relay<TTracing>(route, origin: default, message with { ReplyTo = way }, queueGroups, plainSizeDigits, ref tally);
+        Relay<TTracing>(peer, origin: default, message with { ReplyTo = way }, queueGroups, plainSizeDigits, ref tally);
 }

@@ -90,7 +90,7 @@ internal sealed partial class MessageDispatcher
         where TSource : struct, IMessageSource, allows ref struct
         where TTracing : struct, ITracing
     {
-        if (!source.Way.IsEmpty && peer.ServerHash is not null)
+        if (!source.Way.IsEmpty && peer is { ServerHash: not null } or { Kind: ConnectionKind.Leaf, IsHub: false })
         {
             RelayWithWay<TTracing>(peer, source.Way, message, queueGroups, plainSizeDigits, ref tally);
         }

@@ -101,6 +101,7 @@ public abstract class Peer : Connection
     {
         InterestScope.Cluster => true,
         InterestScope.OtherClusters => Kind == ConnectionKind.SuperCluster,
+        InterestScope.Local => false,
         _ when Kind == ConnectionKind.SuperCluster => false,
         InterestScope.Expected => IsForeign,
         InterestScope.OwnClients or InterestScope.Unannounced => Kind == ConnectionKind.Leaf && IsServed,

@@ -63,6 +63,20 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     /// <summary>Whether a way leads to this cluster.</summary>
     public bool LeadsHere(ReadOnlySpan<byte> way) => ClusterOf(way).SequenceEqual(ClusterOf(Prefix));
 
+    /// <summary>Finds the line to the cluster at the end of a way; null if that is out of reach, or is this one.</summary>
+    public ClusterPeer? FindLine(ReadOnlySpan<byte> way)
+    {
+        foreach (var line in _lines)
+        {
+            if (ClusterOf(way).SequenceEqual(line.ClusterHash))
+            {
+                return line;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Finds the route to the server at the end of a way; null if that is this one, or is gone.</summary>
     public Peer? FindRoute(ReadOnlySpan<byte> way)
     {
@@ -87,13 +101,13 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
             return;
         }
 
-        var standIn = new InternalSubscription(plain.ToArray(), new ReplyWay(line, way.ToArray()), InterestScope.OwnClients);
+        var standIn = new InternalSubscription(plain.ToArray(), new ReplyWay(line, way.ToArray()), InterestScope.Local);
         lock (_gate)
         {
             if (_known.Add((router, new Interest(standIn.Subject, QueueGroup: null))))
             {
                 _oldestFirst.Enqueue((router, standIn, Now));
-                router.AddStandIn(standIn);
+                router.Tree.Insert(standIn);
                 Expire();
             }
         }
@@ -108,7 +122,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
             {
                 _oldestFirst.Dequeue();
                 _known.Remove((oldest.Router, new Interest(oldest.StandIn.Subject, QueueGroup: null)));
-                oldest.Router.Unsubscribe(oldest.StandIn);
+                oldest.Router.Tree.Remove(oldest.StandIn);
             }
         }
     }
@@ -121,19 +135,6 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
         var inbox = subject[..(subject.LastIndexOf(SubjectRules.Separator) + 1)];
         return line.Subscriptions.Contains(account, subject) || (inbox.Count(SubjectRules.Separator) > 1
             && (line.Subscriptions.Contains(account, [.. inbox, (byte)'*']) || line.Subscriptions.Contains(account, [.. inbox, (byte)'>'])));
-    }
-
-    private ClusterPeer? FindLine(ReadOnlySpan<byte> way)
-    {
-        foreach (var line in _lines)
-        {
-            if (ClusterOf(way).SequenceEqual(line.ClusterHash))
-            {
-                return line;
-            }
-        }
-
-        return null;
     }
 }
 

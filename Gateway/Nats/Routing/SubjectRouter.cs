@@ -189,13 +189,6 @@ public sealed class SubjectRouter
         Watches.OnSubscribed(subscription.Subject);
     }
 
-    /// <summary>Adds a subscription that stands in for interest of another cluster, and so is not young here.</summary>
-    internal void AddStandIn(InternalSubscription subscription)
-    {
-        Tree.Insert(subscription);
-        Announce(subscription);
-    }
-
     /// <summary>Notes when a subscription of this cluster begins, if other clusters are to hear of it.</summary>
     internal void Stamp(Subscription subscription)
     {

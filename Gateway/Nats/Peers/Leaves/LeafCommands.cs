@@ -101,18 +101,20 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        // Another server of the cluster would take the way off such a subject, after the permissions were checked.
-        if (leaf.Subjects.IsKeptOut(command.Subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length)
-            || ReplyWays.IsWay(command.Subject))
+        // Another server takes the way off an answer, so the permissions are about the subject behind it.
+        var isAnswer = ReplyWays.HasWay(command.Subject);
+        var subject = isAnswer ? command.Subject[ReplyWays.PrefixBytes..] : command.Subject;
+        if (leaf.Subjects.IsKeptOut(subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length)
+            || (isAnswer && !leaf.Router.HasClusters))
         {
             return ProtocolError.None;
         }
 
-        if (!leaf.Subjects.MayReceive(command.Subject))
+        if (!leaf.Subjects.MayReceive(subject))
         {
             // The server that dialed was told its permissions. The other one may know nothing of what is denied here.
             // A nats-server does not apply its allow list to these two kinds of subjects.
-            return leaf.Login is null || command.Subject.StartsWith("$MQTT."u8) || command.Subject.StartsWith("$JS.ACK."u8)
+            return leaf.Login is null || isAnswer || subject.StartsWith("$MQTT."u8) || subject.StartsWith("$JS.ACK."u8)
                 ? ProtocolError.None
                 : session.Reject($"Permissions Violation for Publish to {GoQuote.Quote(command.Subject)}");
         }
@@ -132,7 +134,11 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
             TotalSizeDigits = command.TotalSizeDigits,
         };
         var source = new PeerSource(leaf, command.QueueGroups, leaf.Origin);
-        if (command.Headers.IsEmpty || !TryTrace(message, source))
+        if (isAnswer)
+        {
+            leaf.Dispatcher.DispatchAnswer(message, leaf, wayOfReply: default);
+        }
+        else if (command.Headers.IsEmpty || !TryTrace(message, source))
         {
             leaf.Dispatcher.Dispatch(message, source);
         }

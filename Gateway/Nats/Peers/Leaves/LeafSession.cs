@@ -89,6 +89,11 @@ internal sealed partial class LeafSession : IDisposable
         await _registry.IntroduceAsync(Leaf, Services.Time);
         _registry.Add(Leaf);
 
+        if (Leaf is { Router.HasClusters: true, IsHub: false })
+        {
+            Leaf.Send(LeafWriter.InterestLine("_GR_.>"u8, queueGroup: default, weight: 1));
+        }
+
         // Last, so that its arrival shows that the interest has arrived.
         Leaf.Send(LeafWriter.InterestLine(Mark, queueGroup: default, weight: 1));
         LogCreated(Services.Logger, Leaf, Leaf.Account.Name, Leaf.IsHub ? "hub" : "leaf", Quote(Leaf.Terms.ServerName), Quote(Leaf.Terms.Domain));

@@ -96,7 +96,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         }
 
         var message = RelayedMessages.Read(Route, command, session.Accounts, out var way);
-        var source = new PeerSource(Route, command.QueueGroups, command.Origin);
+        var source = new PeerSource(Route, command.QueueGroups, command.Origin, way);
         if (ReplyWays.HasWay(command.Subject) && Route.Dispatcher.Router.HasClusters)
         {
             Route.Dispatcher.DispatchAnswer(message, Route, way);

@@ -89,7 +89,7 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
         }
 
         var message = RelayedMessages.Read(line, command, session.Peers.Accounts, out var way);
-        var source = new ClusterSource(line, command.QueueGroups, way);
+        var source = new PeerSource(line, command.QueueGroups, origin: default, way);
         if (isAnswer)
         {
             line.Dispatcher.DispatchAnswer(message, line, way);
