@@ -128,6 +128,8 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             // Connections that were made in plain would stay so.
             "Cluster.Tls.Mode" or "Gateway.Cluster.Tls.Mode" when old.Cluster.Tls is { Mode: ClusterTlsMode.Accept } => "cluster.tls.mode",
             _ when name.StartsWith("Gateway.Leaves.", StringComparison.Ordinal) && !old.Gateway.Leaves.IsUsed => "leafnodes",
+            _ when name.StartsWith("Gateway.SuperCluster.", StringComparison.Ordinal)
+                && old.Gateway.SuperCluster.IsUsed != @new.Gateway.SuperCluster.IsUsed => "gateway",
             _ when name.StartsWith("Gateway.Operator.", StringComparison.Ordinal) && name.Split('.')[2] is "Directory" or "IsCache" or "HasResolver" or "Url"
                 && (before.Url is null || now.Url is null) && before.IsUsed && now.IsUsed => "resolver",
             _ when old.Gateway.JetStream.IsEnabled != @new.Gateway.JetStream.IsEnabled

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Bayou.Load.Nats;
 using Bayou.Load.Reporting;
 
@@ -18,11 +17,7 @@ public sealed class PubSubScenario(Workload workload, int subjectCount) : IScena
         CorePublisher[] publishers = [.. Enumerable.Range(0, workload.Publishers)
             .Select(i => new CorePublisher(crew.Connect($"load-pub-{i}"), subjects, i, workload, context.Progress))];
         Gate[] received = [.. subscribers.Select(subscriber => subscriber.Received)];
-        if (context.Far is { } far)
-        {
-            WaitForInterest(crew.Connect("load-near"), crew.Connect("load-far", far));
-        }
-
+        context.WaitForInterest(crew, workload.Timeout);
         foreach (var subscriber in subscribers)
         {
             crew.Add(subscriber.Run);
@@ -45,26 +40,6 @@ public sealed class PubSubScenario(Workload workload, int subjectCount) : IScena
     }
 
     public IScenario With(Workload other) => new PubSubScenario(other, subjectCount);
-
-    /// <summary>Returns when the near server knows the earlier subscriptions of the far one, which announces them in order.</summary>
-    private void WaitForInterest(NatsConnection near, NatsConnection far)
-    {
-        var (subject, pause) = (UniqueName.Subject(), TimeSpan.FromMilliseconds(10));
-        far.Subscribe(subject);
-        far.RoundTrip();
-        for (var waited = TimeSpan.Zero; !far.TryReceive(out _); waited += pause)
-        {
-            near.Publish(subject, replyTo: null, []);
-            if (far.Socket.Poll(pause, SelectMode.SelectRead))
-            {
-                far.Fill();
-            }
-            else if (waited > workload.Timeout)
-            {
-                throw new LoadException("No message passes from the first server to the second.");
-            }
-        }
-    }
 
     private RunResult Result(Meter meter, long published, long received)
     {

@@ -18,9 +18,10 @@ public sealed class RequestScenario(Workload workload) : IScenario
     {
         using var crew = context.CreateCrew(workload.Timeout);
         var subject = UniqueName.Subject();
-        var responder = crew.Connect("load-responder");
+        var responder = crew.Connect("load-responder", context.Far);
         responder.Subscribe(subject);
         responder.RoundTrip();
+        context.WaitForInterest(crew, workload.Timeout);
         Requester[] requesters = [.. Enumerable.Range(0, workload.Publishers)
             .Select(i => new Requester(crew.Connect($"load-requester-{i}"), subject, i, workload, context.Progress))];
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Bayou.Load.Nats;
 using Bayou.Load.Reporting;
 
@@ -9,7 +10,7 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Progress">Told how far the run is.</param>
 public sealed record RunContext(ServerUrl Server, ServerProcesses Processes, ProgressLine Progress)
 {
-    /// <summary>The server for the subscribers of core messages, beyond a route or a leaf connection; null for the same.</summary>
+    /// <summary>The server for the subscribers of core messages, beyond a route, a leaf connection or a line; null for the same.</summary>
     public ServerUrl? Far { get; init; }
 
     /// <summary>Reads one address, or those of <see cref="Server"/> and <see cref="Far"/> with a comma between them.</summary>
@@ -19,6 +20,32 @@ public sealed record RunContext(ServerUrl Server, ServerProcesses Processes, Pro
             : new(ServerUrl.Parse(servers), processes, progress);
 
     public Crew CreateCrew(TimeSpan timeout) => new(Server, timeout);
+
+    /// <summary>Returns when the near server knows the earlier subscriptions of the far one, which announces them in order.</summary>
+    public void WaitForInterest(Crew crew, TimeSpan timeout)
+    {
+        if (Far is null)
+        {
+            return;
+        }
+
+        var (near, far) = (crew.Connect("load-near"), crew.Connect("load-far", Far));
+        var (subject, pause) = (UniqueName.Subject(), TimeSpan.FromMilliseconds(10));
+        far.Subscribe(subject);
+        far.RoundTrip();
+        for (var waited = TimeSpan.Zero; !far.TryReceive(out _); waited += pause)
+        {
+            near.Publish(subject, replyTo: null, []);
+            if (far.Socket.Poll(pause, SelectMode.SelectRead))
+            {
+                far.Fill();
+            }
+            else if (waited > timeout)
+            {
+                throw new LoadException("No message passes from the first server to the second.");
+            }
+        }
+    }
 
     /// <summary>Starts the clock and reads the counters.</summary>
     public Meter StartMeter() => new(Processes);

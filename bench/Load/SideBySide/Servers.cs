@@ -21,21 +21,27 @@ public sealed partial class Servers : IDisposable
     private readonly (int Client, int Monitoring, int Route)[] _ports;
     private readonly Process?[] _processes;
     private readonly string _program;
+    private readonly bool _areRegions;
 
-    private Servers(string program, int count, string settings)
+    private Servers(string program, int count, string settings, bool areRegions)
     {
+        _areRegions = areRegions;
         (_program, _processes) = (program, new Process?[count]);
         _ports = [.. FindPorts(3 * count).Chunk(3).Select(static ports => (ports[0], ports[1], ports[2]))];
         var routes = string.Join(", ", _ports.Select(static ports => $"\"nats://127.0.0.1:{ports.Route}\""));
+        var regions = string.Join(", ", _ports.Select(static (ports, server) => $"{{ name: r{server}, url: \"nats://127.0.0.1:{ports.Route}\" }}"));
         foreach (var (server, ports) in _ports.Index())
         {
+            var others = areRegions ? $"gateway {{ name: r{server}, listen: \"127.0.0.1:{ports.Route}\", gateways: [{regions}] }}"
+                : count > 1 ? $"cluster {{ name: load, listen: \"127.0.0.1:{ports.Route}\", routes: [{routes}] }}"
+                : "";
             File.WriteAllText(PathOf(server, "conf"), $$"""
                 server_name: s{{server}}
                 listen: "127.0.0.1:{{ports.Client}}"
                 http: "127.0.0.1:{{ports.Monitoring}}"
                 log_file: "{{PathOf(server, "log")}}"
-                jetstream { store_dir: "{{PathOf(server, "data")}}" }
-                {{(count > 1 ? $"cluster {{ name: load, listen: \"127.0.0.1:{ports.Route}\", routes: [{routes}] }}" : "")}}
+                {{(areRegions ? "" : $"jetstream {{ store_dir: \"{PathOf(server, "data")}\" }}")}}
+                {{others}}
                 {{settings}}
                 """);
         }
@@ -45,16 +51,20 @@ public sealed partial class Servers : IDisposable
 
     public ServerProcesses Processes => new([.. _processes.OfType<Process>().Select(static process => process.Id)]);
 
-    public RunContext Context => new(Url, Processes, new ProgressLine(true));
+    public RunContext Context => new(Url, Processes, new ProgressLine(true)) { Far = _areRegions ? Url with { Port = _ports[^1].Client } : null };
 
     /// <summary>Starts the servers, and waits until all are healthy.</summary>
-    public static Servers Start(string program, int count = 1, string settings = "")
+    public static Servers Start(string program, int count = 1, string settings = "") => Start(new Servers(program, count, settings, areRegions: false));
+
+    /// <summary>Starts a super-cluster of two single servers without JetStream, and waits until each has its line to the other.</summary>
+    public static Servers StartRegions(string program) => Start(new Servers(program, count: 2, settings: "", areRegions: true));
+
+    private static Servers Start(Servers servers)
     {
-        var servers = new Servers(program, count, settings);
         try
         {
             servers.BeginAll();
-            servers.Until("healthy", () => Enumerable.Range(0, count).All(servers.IsHealthy));
+            servers.Until("healthy", () => Enumerable.Range(0, servers._ports.Length).All(servers.IsHealthy));
             return servers;
         }
         catch
@@ -89,7 +99,8 @@ public sealed partial class Servers : IDisposable
         KillAll();
     }
 
-    public bool IsHealthy(int server) => Read(server, "healthz") is not null;
+    public bool IsHealthy(int server) => Read(server, "healthz") is not null
+        && (!_areRegions || Read(server, "gatewayz")?["outbound_gateways"] is JsonObject { Count: > 0 });
 
     /// <summary>The messages in all replicas of a server.</summary>
     public long CountMessages(int server) => (long?)Read(server, "jsz")?["messages"] ?? 0;
@@ -128,7 +139,8 @@ public sealed partial class Servers : IDisposable
     private string PathOf(int server, string kind) => Path.Combine(_folder, $"s{server}.{kind}");
 
     private void Begin(int server) =>
-        _processes[server] = Process.Start(new ProcessStartInfo(_program, ["-c", PathOf(server, "conf")]) { WorkingDirectory = _folder });
+        _processes[server] = Process.Start(
+            new ProcessStartInfo(_program, ["-c", PathOf(server, "conf")]) { WorkingDirectory = Directory.CreateDirectory(PathOf(server, "home")).FullName });
 
     private void KillAll()
     {

@@ -16,7 +16,7 @@ public sealed partial class TableVerb
 {
     private const double Mebibyte = 1 << 20;
 
-    private static readonly string[] AllParts = ["one", "first", "three", "copy", "start", "subscriptions"];
+    private static readonly string[] AllParts = ["one", "first", "three", "copy", "start", "regions", "subscriptions"];
 
     private readonly Option<string> _bayou = new("--bayou") { Description = "The program, as it is published", Required = true };
     private readonly Option<string> _peer = new("--peer")
@@ -98,6 +98,15 @@ public sealed partial class TableVerb
         }
     }
 
+    private static void MeasureRegions(Scoreboard board, (string Bayou, string Peer) programs)
+    {
+        using Servers bayou = Servers.StartRegions(programs.Bayou), peer = Servers.StartRegions(programs.Peer);
+        foreach (var scenario in (string[])["pubsub -n 2000000 -s 16", "pubsub -n 250000 -s 1024", "request -n 10000"])
+        {
+            board.AddRatio($"between regions, {scenario}, msg/s", board.InTurn((bayou, peer), servers => Run(servers, scenario)), RateOf, AtLeast(1.5));
+        }
+    }
+
     private static void MeasureFirstRequests(Scoreboard board, (string Bayou, string Peer) programs)
     {
         var runs = board.InTurn(programs, static program =>
@@ -162,6 +171,9 @@ public sealed partial class TableVerb
                     break;
                 case "three":
                     MeasureThree(board, programs);
+                    break;
+                case "regions":
+                    MeasureRegions(board, programs);
                     break;
                 case "copy":
                     AddOnce($"{bytes >> 20:N0} MiB to an empty server, s", program => Recovery.TimeCopy(program, bytes));

@@ -36,7 +36,11 @@ public sealed partial class OperationsPageTests
     [Trait("Stage", "long")]
     public Task Commands_WorkOnTheClusterAsItFirstStarts(string page) => RunAsync(page, ["start/install", "start/three-servers", $"operate/{page}"]);
 
-    private static async Task RunAsync(string name, string[] names)
+    [Fact]
+    [Trait("Stage", "long")]
+    public Task Commands_BuildTwoRegionsAndKillOne() => RunAsync("regions", ["start/install", "operate/regions"], end: "");
+
+    private static async Task RunAsync(string name, string[] names, string end = "stop a b c\n")
     {
         (var network, var reason) = await NetworkNamespace.TryCreateAsync(name);
         Assert.SkipWhen(network is null, reason);
@@ -46,7 +50,7 @@ public sealed partial class OperationsPageTests
         using var home = new TemporaryDirectory();
 
         var pages = await Task.WhenAll(names.Select(static page => File.ReadAllTextAsync(Page(page), TestContext.Current.CancellationToken)));
-        var commands = pages.SelectMany(static page => Commands().Matches(page)).Select(static match => match.Groups["text"].Value).Append("stop a b c\n");
+        var commands = pages.SelectMany(static page => Commands().Matches(page)).Select(static match => match.Groups["text"].Value).Append(end);
         var script = home.File("page.sh");
         await File.WriteAllTextAsync(script, Beginning + string.Concat(commands), TestContext.Current.CancellationToken);
         (var exitCode, var output) = await Programs.TryAsync(

@@ -41,6 +41,28 @@ public sealed class RegionTests
     }
 
     [Fact]
+    public async Task Every_duration_may_be_a_year_and_a_cluster_may_have_its_own_certificate()
+    {
+        const string Year = "\"8760h\"";
+        using var certificates = new TestCertificates();
+        var keys = $"ping_interval: {Year}, authorization {{ timeout: {Year} }}, {Tls("node")}";
+        await using var regions = Regions.Begin(
+            new("east") { Settings = $"ping_interval: {Year}", Dials = [], GatewayKeys = keys },
+            new("west") { Settings = $"ping_interval: {Year}", Dials = [], GatewayKeys = keys.Replace("node", "server", StringComparison.Ordinal) });
+        await Task.WhenAll(regions.Servers.Select(static server => server.ReadyAsync()));
+
+        // The certificate of the west's port is not good for dialing.
+        var entry = $"{{ name: east, url: \"nats://127.0.0.1:{regions.GatewayPortOf("east", 0)}\", {Tls("successor")} }}";
+        regions.Change("west", plan => plan with { GatewayKeys = $"{plan.GatewayKeys}, gateways: [ {entry} ]" });
+        regions["west", 0].Reload();
+
+        await AssertJoinedAsync(regions["east", 0], regions["west", 0]);
+
+        string Tls(string name) => $"tls {{ cert_file: \"{certificates.CertificateFile(name)}\", key_file: \"{certificates.KeyFile(name)}\", "
+            + $"ca_file: \"{certificates.CaFile}\", timeout: {Year} }}";
+    }
+
+    [Fact]
     public async Task A_reload_adds_a_cluster_and_removes_it_for_good()
     {
         await using var regions = Regions.Begin(new("east") { Dials = [] }, new("west") { Dials = [], Program = NatsServer });

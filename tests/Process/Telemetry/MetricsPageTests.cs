@@ -79,9 +79,10 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
         using var http = new HttpClient();
         var page = await ReadAsync(http, await shared.GetAsync());
 
-        // A server has the metrics of MQTT only with a port for it, and this one has none.
+        // A server has the metrics of MQTT and of other clusters only with a port for them, and this one has none.
         var documented = DocumentedRow().Matches(ReadSource("docs", "reference", "metrics.md"))
             .Where(static row => !row.Groups["name"].Value.StartsWith("bayou_mqtt_", StringComparison.Ordinal))
+            .Where(static row => !row.Groups["name"].Value.StartsWith("bayou_gateway_clusters_", StringComparison.Ordinal))
             .Select(static row => KeyValuePair.Create(row.Groups["name"].Value, row.Groups["type"].Value)).ToDictionary();
         Assert.Equal(
             documented.OrderBy(static pair => pair.Key, StringComparer.Ordinal),

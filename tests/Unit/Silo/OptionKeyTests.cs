@@ -240,6 +240,7 @@ public sealed class OptionKeyTests
             "bayou.channels.deduplication_window", "bayou.telemetry.interval", "cluster.tls.ocsp_peer.ca_timeout", "resolver.timeout",
             "resolver_tls.timeout", "tls.ocsp_peer.ca_timeout", "websocket.tls.ocsp_peer.ca_timeout", "mqtt.tls.ocsp_peer.ca_timeout",
             "leafnodes.tls.ocsp_peer.ca_timeout", "leafnodes.remotes.tls.ocsp_peer.ca_timeout", "bayou.dashboard_tls.ocsp_peer.ca_timeout",
+            "gateway.tls.ocsp_peer.ca_timeout", "gateway.gateways.tls.ocsp_peer.ca_timeout",
         ];
         string[] waitedForByNobody =
         [
@@ -250,7 +251,7 @@ public sealed class OptionKeyTests
         string[] tried =
         [
             "authorization.timeout", "bayou.channels.delivery_delay", "bayou.dashboard_tls.timeout", "bayou.majority_timeout", "bayou.request_timeout",
-            "bayou.scrub_interval",
+            "bayou.scrub_interval", "gateway.authorization.timeout", "gateway.gateways.tls.timeout", "gateway.ping_interval", "gateway.tls.timeout",
             "cluster.authorization.timeout", "cluster.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
             "leafnodes.authorization.timeout", "leafnodes.dial_timeout", "leafnodes.ping_interval", "leafnodes.reconnect", "leafnodes.remotes.dial_timeout",
             "leafnodes.remotes.first_info_timeout", "leafnodes.remotes.proxy.timeout", "leafnodes.remotes.tls.timeout", "leafnodes.tls.timeout",

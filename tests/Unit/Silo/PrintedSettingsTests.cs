@@ -43,7 +43,7 @@ public sealed class PrintedSettingsTests
 
     /// <summary>Options with a default. Users are left out, which need more than one key.</summary>
     private static IEnumerable<(IOptionName Option, string[] Path)> Defaults(IOptionNames block, string[] path) => block.Names
-        .Where(static option => option.Name is not ("users" or "default_permissions" or "mappings" or "exports" or "imports" or "remotes"))
+        .Where(static option => option.Name is not ("users" or "default_permissions" or "mappings" or "exports" or "imports" or "remotes" or "gateways"))
         .SelectMany(option =>
         {
             string[] inside = option.Name is "channels" or "accounts" ? [.. path, option.Name, "x"] : [.. path, option.Name];

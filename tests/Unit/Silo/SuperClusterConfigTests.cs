@@ -31,6 +31,10 @@ public sealed class SuperClusterConfigTests
     }
 
     [Fact]
+    public void ReloadThatAddsTheBlock_RestartsTheServer() =>
+        Assert.Equal("gateway", ReloadPlan.Of(LoadText("port: 4222").Options!, LoadText($"gateway {{ {East} }}").Options!).RestartReason);
+
+    [Fact]
     public void ClusterWithoutAName_TakesThatOfTheGateway()
     {
         var options =

@@ -51,7 +51,7 @@ public sealed class GatewayMetrics
             "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",
             "1 if this server has a line to the other cluster that an attribute names, else 0.");
         meter.CreateObservableGauge(
-            "bayou.gateway.clusters.round_trip", () => OfClusters(static cluster => cluster.RoundTripTime.TotalSeconds), "s",
+            "bayou.gateway.clusters.rtt", () => OfClusters(static cluster => cluster.RoundTripTime.TotalSeconds), "s",
             "Round trip of that line; 0 without one.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.pending", () => OfClusters(static cluster => cluster.PendingBytes), "By", "Bytes that wait for that line.");
