@@ -43,6 +43,9 @@ public sealed record ClusterOptions
     /// </summary>
     public TlsOptions? Tls { get; init; }
 
+    /// <summary>Whether a server without the password may call this one.</summary>
+    internal bool AdmitsAnonymous => User is null || OtherPassword is "";
+
     /// <summary>Whether this server's calls to others begin with a TLS handshake.</summary>
     internal bool CallsWithTls => Tls is { Mode: not ClusterTlsMode.Accept };
 

@@ -33,13 +33,17 @@ internal sealed partial class RouteDialer(
     private readonly Dictionary<string, Dial> _dials = new(StringComparer.OrdinalIgnoreCase);
     private IReadOnlyList<RouteUrl> _configured = [];
 
-    /// <summary>Keeps a route to each server that the configuration names now, and ends the routes to those that it no longer names.</summary>
+    /// <summary>
+    /// Keeps a route to each server that the configuration names now. Ends the routes to those that it no longer names, and to those that were discovered
+    /// without the password once that is required.
+    /// </summary>
     public void DialConfigured(CancellationToken stopping)
     {
         lock (_gate)
         {
             var (before, now) = (_configured, _configured = mesh.Options.Routes);
-            foreach (var dial in _dials.Values.Where(dial => dial.IsOfConfigured && !now.Contains(dial.Url)).ToList())
+            foreach (var dial in _dials.Values.Where(dial => dial.IsOfConfigured ? !now.Contains(dial.Url) : dial.IsAnonymous && !mesh.Options.AdmitsAnonymous)
+                .ToList())
             {
                 _dials.Remove(dial.Key);
                 dial.Dropped.SetResult();
@@ -75,6 +79,10 @@ internal sealed partial class RouteDialer(
                 if (dial.IsConfigured && !known.IsConfigured)
                 {
                     (known.Url, known.IsConfigured) = (dial.Url, true);
+                }
+                else if (known is { IsOfConfigured: false, Url.Password: null } && dial.Url.Password is not null)
+                {
+                    known.Url = dial.Url;
                 }
 
                 return;
@@ -214,9 +222,9 @@ internal sealed partial class RouteDialer(
     {
         await using (transport)
         {
-            // A discovered server is sent the cluster's login, which a reload may have changed.
+            // A discovered server that is sent the cluster's login gets the present one, which a reload may have changed.
             var now = mesh.Options;
-            var url = dial is { IsConfigured: false, HeardUnder: { } then } && (then.User, then.Password) != (now.User, now.Password)
+            var url = dial is { IsOfConfigured: false, Url.Password: not null }
                 ? dial.Url with { User = now.User, Password = now.Password }
                 : dial.Url;
             return await factory.RunAsync(transport, url, dial.IsConfigured, place: null, stopping);
@@ -298,6 +306,9 @@ internal sealed partial class RouteDialer(
 
         /// <summary>The options at the time when the server was discovered; null for a configured one.</summary>
         public ClusterOptions? HeardUnder { get; init; }
+
+        /// <summary>Whether it was discovered while no password was needed, and no server with the password has named it since.</summary>
+        public bool IsAnonymous => HeardUnder is { AdmitsAnonymous: true } && Url.Password is null;
 
         /// <summary>Completed when a reload has removed the URL.</summary>
         public TaskCompletionSource Dropped { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -217,6 +217,12 @@ public sealed partial class RouteMesh : IClusterName
             Announce();
         }
 
+        if (before.Password is null && options.Password is not null && Routes is var routes)
+        {
+            // Servers that have met without the password are sent it once this one vouches for them.
+            Array.ForEach(routes, route => Introduce(route, route.Remote!, [.. routes.Where(other => other != route)]));
+        }
+
         Reloaded?.Invoke();
 
         static (string?, string?, bool, string?, bool?, bool?) Announced(ClusterOptions one) =>
@@ -281,11 +287,15 @@ public sealed partial class RouteMesh : IClusterName
 
         var json = invitation[HMACSHA256.HashSizeInBytes..];
         var signature = invitation[..HMACSHA256.HashSizeInBytes];
-        if ((CryptographicOperations.FixedTimeEquals(signature, Sign(json))
-                || (_options.OtherPassword is { } other && CryptographicOperations.FixedTimeEquals(signature, Sign(json, other))))
-            && RouteInfo.TryRead(json, out var info) == ProtocolError.None)
+        var options = _options;
+        foreach (var password in (string?[])[options.Password ?? "", options.OtherPassword])
         {
-            OnHeardOf(info);
+            if (password is not null && CryptographicOperations.FixedTimeEquals(signature, Sign(json, password))
+                && RouteInfo.TryRead(json, out var info) == ProtocolError.None)
+            {
+                OnHeardOf(info, options, isVouchedFor: password.Length > 0);
+                return;
+            }
         }
     }
 
@@ -334,7 +344,9 @@ public sealed partial class RouteMesh : IClusterName
         }
         else if (info.ServerId != route.Remote.ServerId)
         {
-            OnHeardOf(info);
+            // While the password is being switched on, a server that has none yet passes on every caller.
+            var options = _options;
+            OnHeardOf(info, options, isVouchedFor: IsKnown(route, options) && (route.Remote.AuthRequired || options.OtherPassword is not ""));
         }
         else
         {
@@ -481,6 +493,7 @@ public sealed partial class RouteMesh : IClusterName
                 if (other is null)
                 {
                     Introduce(route, info, known);
+                    Advertise(null, info);
                 }
                 else
                 {
@@ -537,16 +550,20 @@ public sealed partial class RouteMesh : IClusterName
         replaced.CloseAfterFlush(ClosedReason.DuplicateRoute);
     }
 
-    /// <summary>Tells the servers that were known before about the new one, and clients where else they may go.</summary>
+    /// <summary>Whether the other server has given a password, or has an address that may be sent one.</summary>
+    private static bool IsKnown(RouteConnection route, ClusterOptions options) => route.DialedUrl is { } url
+        ? route.IsConfigured || url.Password is not null || options.Password is null
+        : RouteAuthenticator.Accepts(options.OtherPassword is "" ? options with { OtherPassword = null } : options, route.Login ?? new RouteConnect());
+
+    /// <summary>Tells other servers about a new one. They send it the password only if this INFO says that it asks for one.</summary>
     private void Introduce(RouteConnection route, RouteInfo info, RouteConnection[] known)
     {
-        var line = (info with { Ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString() }).ToLine();
+        var ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString();
+        var line = (info with { Ip = ip, AuthRequired = info.AuthRequired && IsKnown(route, _options) }).ToLine();
         foreach (var other in known)
         {
             other.Send(line);
         }
-
-        Advertise(null, info);
     }
 
     /// <summary>Updates the URLs advertised to clients from another server's old and new INFO; null before the server joins and after it leaves.</summary>
@@ -564,11 +581,14 @@ public sealed partial class RouteMesh : IClusterName
         _clientUrls.WebSockets?.Replace(before?.WebSocketUrls, now?.WebSocketUrls);
     }
 
-    private void OnHeardOf(RouteInfo info)
+    /// <summary>Has a server dialed: with the password only if its address comes from a server that knows the password.</summary>
+    private void OnHeardOf(RouteInfo info, ClusterOptions options, bool isVouchedFor)
     {
+        var logsIn = isVouchedFor && info.AuthRequired;
         lock (_gate)
         {
-            if (info.ServerId == _identity.Id || _table.Find(info.ServerId) is not null)
+            // A route without the password ends when that is required, and one with it has to take its place then.
+            if (info.ServerId == _identity.Id || (_table.Find(info.ServerId) is { } route && (!logsIn || IsKnown(route, options))))
             {
                 return;
             }
@@ -586,7 +606,7 @@ public sealed partial class RouteMesh : IClusterName
             return;
         }
 
-        ServerHeardOf?.Invoke(info.AuthRequired ? heardOf with { User = _options.User, Password = _options.Password } : heardOf);
+        ServerHeardOf?.Invoke(heardOf with { User = logsIn ? options.User : null, Password = logsIn ? options.Password : null });
     }
 
     private void OnChanged(RouteConnection route, RouteInfo info)

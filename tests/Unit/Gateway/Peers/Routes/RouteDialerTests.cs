@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Bayou.Gateway;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
@@ -63,6 +64,32 @@ public sealed class RouteDialerTests
         await server.StopAsync(TestContext.Current.CancellationToken);
         await dialer.WhenDoneAsync();
         Assert.InRange(lookups, 1, 256);
+    }
+
+    [Fact]
+    public async Task ServerHeardOfWithoutAPassword_IsNeverSentOne_AndIsLeftOnceThatIsRequired()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        await using var server = await StartAsync(Own, lookup: null);
+        var (mesh, dialer) = (server.Services.GetRequiredService<RouteMesh>(), server.Services.GetRequiredService<RouteDialer>());
+        using var stranger = new TcpListener(Own, 0);
+        using var stopping = new CancellationTokenSource(Timeouts.Long);
+        stranger.Start();
+        mesh.Follow(mesh.Options with { ConnectRetries = 100 });
+        dialer.DialHeardOf(new RouteUrl(Own.ToString(), ((IPEndPoint)stranger.LocalEndpoint).Port), stopping.Token);
+        using (await stranger.AcceptTcpClientAsync(stopping.Token))
+        {
+            mesh.Follow(mesh.Options with { User = "u", Password = "secret", OtherPassword = "" });
+        }
+
+        using var again = await stranger.AcceptTcpClientAsync(stopping.Token);
+        using var lines = new StreamReader(again.GetStream());
+        Assert.DoesNotContain("secret", await lines.ReadLineAsync(stopping.Token), StringComparison.Ordinal);
+
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+        dialer.DialConfigured(cancellation);
+        Assert.True(dialer.WhenDoneAsync().IsCompleted);
+        await lines.ReadToEndAsync(stopping.Token);
     }
 
     private static async Task MeetAsync(WebApplication server, int count)

@@ -13,6 +13,8 @@ namespace Bayou.Unit.Gateway.Peers.Routes;
 
 public sealed class RouteMeshTests
 {
+    private static readonly ClusterOptions Switching = new() { Name = "east", User = "u", Password = "p", OtherPassword = "" };
+
     private readonly LocalInterest _interest = new();
     private readonly SubjectRouter _router;
     private readonly ClientUrls _urls = new(static () => ["10.0.0.5:4222"]) { WebSockets = new(static () => ["10.0.0.5:443"]) };
@@ -34,6 +36,46 @@ public sealed class RouteMeshTests
         mesh.OnInvited(other.Invite(System.Net.IPAddress.Loopback));
 
         Assert.Equal(dialed, _heardOf.Count);
+    }
+
+    [Theory]
+    [InlineData(null, "")]
+    [InlineData("p", "u")]
+    public void InvitationWhileThePasswordIsSwitchedOn_GetsItOnlyIfSignedWithIt(string? password, string login)
+    {
+        var other = NewMesh(new ClusterOptions { Name = "east", User = "u", Password = password });
+
+        NewMesh(Switching).OnInvited(other.Invite(System.Net.IPAddress.Loopback));
+
+        Assert.Equal([$"127.0.0.1:6222 {login}"], _heardOf);
+    }
+
+    [Theory]
+    [InlineData(null, true, "")]
+    [InlineData("p", false, "")]
+    [InlineData("p", true, "u")]
+    public void IntroducedServer_GetsThePasswordOnlyByOneThatGivesItAndAsksForIt(string? password, bool asks, string login)
+    {
+        var mesh = NewMesh(Switching);
+        var introducer = Call(mesh, "A", password, asks);
+
+        mesh.OnInfo(introducer.Route, FakeRoute.Info("B") with { AuthRequired = true, Ip = "nats-route://own:choice@10.0.0.2:6222/" });
+
+        Assert.Equal([$"10.0.0.2:6222 {login}"], _heardOf);
+    }
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("p", true)]
+    public void Caller_IsPassedOnAsAskingForThePasswordOnlyIfItGaveIt(string? password, bool asks)
+    {
+        var mesh = NewMesh(Switching);
+        var other = Call(mesh, "A", "p");
+        other.TakeLines();
+
+        Call(mesh, "B", password);
+
+        Assert.Equal(asks, Assert.Single(other.TakeLines()).Contains("\"auth_required\":true", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -96,7 +138,7 @@ public sealed class RouteMeshTests
     public void ServerThatWasHeardOf_IsDialedOnceNeeded()
     {
         var mesh = NewMesh(new ClusterOptions { Name = "east", User = "u", Password = "p", Routes = [new RouteUrl("10.0.0.1", 7000)] });
-        var route = Meet(mesh, "N1");
+        var route = Call(mesh, "N1", "p");
         Meet(mesh, "N2");
         RouteInfo HeardOf(string id) => FakeRoute.Info(id) with { Ip = "nats-route://10.0.0.9:6222/" };
 
@@ -365,6 +407,14 @@ public sealed class RouteMeshTests
     {
         var greeting = System.Text.Encoding.UTF8.GetString(mesh.Greet(new FakeRoute(new SubjectRouter()).Route));
         return JsonSerializer.Deserialize<JsonElement>(greeting["INFO ".Length..]).GetProperty("server_id").GetString()!;
+    }
+
+    private FakeRoute Call(RouteMesh mesh, string id, string? password, bool asks = true)
+    {
+        var route = new FakeRoute(_router);
+        route.Route.Login = new RouteConnect { User = password is null ? null : "u", Password = password };
+        Assert.Equal(ProtocolError.None, mesh.OnInfo(route.Route, FakeRoute.Info(id) with { AuthRequired = asks }));
+        return route;
     }
 
     private FakeRoute Meet(RouteMesh mesh, string id, params string[] urls)
