@@ -69,7 +69,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         if (exception is OrleansException or TimeoutException)
         {
             // The called silo is gone or silent. A retry is safe: the next leader recognises a batch that has already arrived.
-            LogSiloLost(exception, channel);
+            LogSiloLost(exception, channel.Described);
             return PublishResult.Lost;
         }
 
@@ -144,8 +144,8 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     private Task<T> CallAsync<T>(ChannelName channel, Func<Task<T>> call) =>
         UnlessAbsentAsync(channel, () => LeaderCalls.RetryAsync(time, () => locals.IsAbsent(channel) ? throw LeaderMovedException.Absent() : call()));
 
-    [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]
-    private partial void LogSiloLost(Exception exception, ChannelName channel);
+    [LoggerMessage(3102, LogLevel.Debug, "Publish to {Channel} is looking for another leader")]
+    private partial void LogSiloLost(Exception exception, string channel);
 
     [LoggerMessage(3101, LogLevel.Error, "Publish to {Channel} failed without an answer")]
     private partial void LogAppendFailed(Exception exception, string channel);

@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Administration;
+
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>Takes backups of channels while they are in use. Any server of the cluster can do this.</summary>
@@ -8,4 +10,7 @@ public interface IBackupAdministration
     /// reader can detect that.
     /// </summary>
     Task WriteAsync(string pattern, Stream target, CancellationToken cancellation);
+
+    /// <summary>Notes that a complete backup, which began at this time, is saved.</summary>
+    Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt);
 }

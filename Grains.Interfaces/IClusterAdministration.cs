@@ -12,7 +12,8 @@ public interface IClusterAdministration
     string? Absent => null;
 
     /// <summary>Describes the state of the cluster. Silos have two seconds to answer.</summary>
-    Task<ClusterSummary> DescribeAsync();
+    /// <param name="withDisks">Whether each silo is to measure its files, which reads the length of each.</param>
+    Task<ClusterSummary> DescribeAsync(bool withDisks);
 
     /// <summary>Transfers the leadership of a group to another node.</summary>
     /// <param name="group">The number of a group, or the name of a channel.</param>

@@ -65,7 +65,7 @@ public interface ISiloGrain : IGrainWithStringKey
 
     /// <summary>Facts about this silo's server. A released one does not know this call.</summary>
     [Alias("DescribeServer"), ResponseTimeout("00:00:02")]
-    Task<ServerFacts> DescribeServerAsync();
+    Task<ServerFacts> DescribeServerAsync(bool withDisk);
 
     /// <summary>Makes this silo record its tags in the metadata; false if those have no leader. Needs <see cref="FormatLevels.Placement"/>.</summary>
     [Alias("TellTags"), ResponseTimeout("00:00:05")]

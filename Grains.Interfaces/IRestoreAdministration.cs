@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>Restores into a running cluster, and keeps the time of its last good backup.</summary>
+/// <summary>Restores into a running cluster.</summary>
 public interface IRestoreAdministration
 {
     /// <summary>Takes the next bytes of the backup of one channel, whose state comes before its messages. Done once the channel is complete.</summary>
@@ -10,7 +10,4 @@ public interface IRestoreAdministration
     /// <param name="offset">Number of the bytes that came before.</param>
     /// <param name="bytes">The bytes.</param>
     Task<AdminResult> AddAsync(string id, long offset, ReadOnlyMemory<byte> bytes);
-
-    /// <summary>Notes that a complete backup, which began at this time, is saved.</summary>
-    Task<AdminResult> NoteBackupAsync(DateTimeOffset takenAt);
 }

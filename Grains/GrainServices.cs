@@ -33,6 +33,7 @@ public static class GrainServices
     [
         typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(SiloDeliveries), typeof(GatewayDirectory), typeof(SessionCount),
         typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader), typeof(IClusterAdministration), typeof(ChannelCensus),
+        typeof(IPageService),
     ];
 
     /// <summary>

@@ -35,7 +35,7 @@ public sealed class StoreWatch : IDisposable
         _database = PostgresStore.Connect(options);
         _time = time;
         _outage = new DatabaseOutage(
-            reason => log($"PostgreSQL unreachable, this server cannot take the channels over: {reason}"), () => log("PostgreSQL reachable again"));
+            reason => log($"PostgreSQL unreachable, this server cannot take the store over: {reason}"), () => log("PostgreSQL reachable again"));
         HasStandby = options.HasStandby;
     }
 

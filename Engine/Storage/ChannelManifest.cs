@@ -91,7 +91,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     {
         if (bytes.Length < HeaderBytes || Checksum.Crc32C(bytes[4..]) != BinaryPrimitives.ReadUInt32LittleEndian(bytes))
         {
-            throw new InvalidDataException("The manifest of a channel fails its checksum.");
+            throw new InvalidDataException("A manifest of segments fails its checksum.");
         }
 
         var count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]);

@@ -50,7 +50,7 @@ public sealed partial class SiloStore : ISiloStore
     private bool _hasErased;
 
     /// <summary>Whether the running checkpoint must delete the old journal files, because they hold erased messages or are not needed for now.</summary>
-    private bool _isErasing;
+    private bool _dropsSpares;
     private bool _isJournalIdle;
     private bool _isBlank;
     private volatile bool _isAbandoned;
@@ -356,8 +356,8 @@ public sealed partial class SiloStore : ISiloStore
 
         Volatile.Write(ref _isRoomWanted, false);
         Volatile.Write(ref _replacedBytes, 0);
-        _isErasing = Interlocked.Exchange(ref _hasErased, false) | Interlocked.Exchange(ref _isJournalIdle, false);
-        if (_isErasing)
+        _dropsSpares = Interlocked.Exchange(ref _hasErased, false) | Interlocked.Exchange(ref _isJournalIdle, false);
+        if (_dropsSpares)
         {
             // The next journal file must not reuse a spare, which may hold erased messages.
             _files.RemoveSpares();
@@ -475,7 +475,7 @@ public sealed partial class SiloStore : ISiloStore
         }
 
         _files.Recycle(checkpoint.Start.File);
-        if (_isErasing)
+        if (_dropsSpares)
         {
             _files.RemoveSpares();
         }

@@ -18,7 +18,7 @@ public sealed class StorageMetrics
         var meter = meters.Create(MeterName);
         meter.CreateObservableCounter("bayou.storage.journal.batches", () => store.Statistics.Batches, "{batch}", "Group commits.");
         meter.CreateObservableCounter("bayou.storage.journal.writes", () => store.Statistics.Writes, "{write}",
-            "Writes of channels and metadata that were committed.");
+            "Writes of streams and metadata that were committed.");
         meter.CreateObservableCounter("bayou.storage.journal.syncs", () => store.Statistics.Syncs, "{sync}", "Calls of fdatasync.");
         meter.CreateObservableCounter("bayou.storage.journal.written", () => store.Statistics.Bytes, "By", "Bytes journaled, with padding and bursts.");
         meter.CreateObservableUpDownCounter("bayou.storage.journal.size", () => store.Statistics.JournalBytes, "By",

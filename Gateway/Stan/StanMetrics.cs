@@ -10,12 +10,12 @@ public sealed class StanMetrics
     internal StanMetrics(IMeterFactory meters, StreamingTraffic traffic, PublishBacklog backlog)
     {
         var meter = meters.Create(GatewayMetrics.MeterName);
-        meter.CreateObservableCounter("bayou.gateway.publishes", () => traffic.PublishedCount, "{message}", "Publishes to channels.");
+        meter.CreateObservableCounter("bayou.gateway.publishes", () => traffic.PublishedCount, "{message}", "Publishes of NATS Streaming clients.");
         meter.CreateObservableCounter(
             "bayou.gateway.deliveries", () => traffic.DeliveredCount, "{message}",
-            "Messages of channels that were sent to subscribers, redeliveries included.");
+            "Messages that were sent to NATS Streaming clients, redeliveries included.");
         meter.CreateObservableCounter(
             "bayou.gateway.publishes.refused", () => backlog.RefusedCount, "{message}",
-            "Publishes to channels and streams that were refused, whether their client waited for an answer or not.");
+            "Publishes to streams that were refused, whether their client waited for an answer or not.");
     }
 }

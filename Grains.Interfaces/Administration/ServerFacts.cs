@@ -2,7 +2,7 @@ namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>Facts that only a server itself knows.</summary>
 /// <param name="Tags">Its tags, as its configuration has them now.</param>
-/// <param name="Disk">The space that its store takes; null if that has no files.</param>
+/// <param name="Disk">The space that its store takes; null if it was not asked for, or the store has no files.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.ServerFacts")]
 public sealed record ServerFacts([property: Id(0)] string[] Tags, [property: Id(1)] DiskUsage? Disk);
 

@@ -260,7 +260,8 @@ public sealed partial class ChannelAdministration(
             return new AdminResult
             {
                 Outcome = AdminOutcome.Unavailable,
-                Message = $"The result for channel {channel} is unknown: {exception.Message} Repeat the command; it changes nothing that is done.",
+                Message = $"The result for {new ChannelName(channel).Described} is unknown: {exception.Message} "
+                    + "Repeat the command; it changes nothing that is done.",
             };
         }
     }

@@ -19,8 +19,8 @@ public sealed partial class ClusterAdministration(
 {
     public string? Absent => host.IsFormed && host.AbsentPeers.Count > 0 ? host.DescribeAbsent() : null;
 
-    public async Task<ClusterSummary> DescribeAsync() => host.IsFormed
-        ? (await LookAsync()).Summary
+    public async Task<ClusterSummary> DescribeAsync(bool withDisks) => host.IsFormed
+        ? (await LookAsync(withDisks)).Summary
         : new ClusterSummary { NodeId = silos.Own };
 
     public Task<AdminResult> TransferAsync(string group, string? to, bool dryRun) => DecideAsync(async (known, summary) =>
@@ -124,7 +124,7 @@ public sealed partial class ClusterAdministration(
         try
         {
             await host.Metadata.PassBarrierAsync();
-            var (known, summary) = await LookAsync();
+            var (known, summary) = await LookAsync(withDisks: false);
             return await decide(known, summary);
         }
         catch (ReplicaUnavailableException exception)
@@ -133,7 +133,7 @@ public sealed partial class ClusterAdministration(
         }
     }
 
-    private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync()
+    private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync(bool withDisks)
     {
         var metadata = await host.Metadata.QueryAsync(machine => machine.Copy());
         foreach (var rename in host.Metadata.Renames(metadata))
@@ -145,7 +145,9 @@ public sealed partial class ClusterAdministration(
         var own = metadata.Silos.Find(host.Services.Store.Identity.Silo);
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
         var unanswered = new List<string>();
-        var asking = silos.AskAsync(alive.Keys, [], _ => replicas.DescribeServerAsync(), static (_, silo) => silo.DescribeServerAsync());
+        var asking = silos.AskAsync(
+            alive.Keys.Where(_ => withDisks || host.ZoneTag.Length > 0), [],
+            _ => replicas.DescribeServerAsync(withDisks), (_, silo) => silo.DescribeServerAsync(withDisks));
         var answers = await silos.AskAsync(alive.Keys, unanswered, _ => replicas.ReadAsync(), (_, silo) => silo.DescribeReplicasAsync());
         var facts = (await asking).ToDictionary(answer => alive[answer.Key], static answer => answer.Value);
         foreach (var (silo, server) in host.ZoneTag.Length > 0 ? facts : [])

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata;
 using Bayou.Replication.Peers;
 
@@ -102,7 +103,8 @@ internal static class RemovalCheck
     }
 
     private static string Name(List<string> channels, int limit) =>
-        string.Join(", ", channels.Take(limit).Select(StreamChannels.Describe)) + (channels.Count > limit ? $" and {channels.Count - limit} more" : "");
+        string.Join(", ", channels.Take(limit).Select(static channel => new ChannelName(channel).Described))
+        + (channels.Count > limit ? $" and {channels.Count - limit} more" : "");
 
     /// <param name="Emptied">Channels of which no other silo has a whole copy.</param>
     /// <param name="Released">Channels that would keep the removal waiting for other lost silos, or for a majority.</param>

@@ -156,7 +156,8 @@ public sealed partial class StreamsGrain(
     {
         var change = await MoveAsync(name, FormatLevels.Zones, async placement =>
         {
-            var replicas = (await cluster.DescribeAsync()).Groups.FirstOrDefault(group => group.Group == placement.Group.Value)?.Replicas ?? [];
+            var replicas = (await cluster.DescribeAsync(withDisks: false)).Groups
+                .FirstOrDefault(group => group.Group == placement.Group.Value)?.Replicas ?? [];
             return await host.Metadata.CancelMoveAsync(
                 placement.Group, replicas.Where(static replica => !replica.Voter).Select(replica => host.Services.Peers.Current.NumberOf(replica.NodeId)));
         });
@@ -209,6 +210,12 @@ public sealed partial class StreamsGrain(
         {
             // Raise the level before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
             await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
+        }
+
+        if (host.Metadata.HasDrained)
+        {
+            // Below this level no command can name the silos to avoid. During an upgrade the stream is created anyway.
+            await host.RequireLevelAsync(FormatLevels.Resizing);
         }
 
         return await host.CreateStreamAsync(stream);

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
@@ -31,6 +32,13 @@ public sealed class BackupAdministration(
         }
 
         await BackupPartHeader.WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
+    }
+
+    public async Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt)
+    {
+        var row = await host.Metadata.ReadRowAsync(MetadataStateMachine.BackupRow);
+        await host.Metadata.PutRowAsync(MetadataStateMachine.BackupRow, row?.Version ?? 0, MetadataStateMachine.BackupValue(takenAt));
+        return new AdminResult { Outcome = AdminOutcome.Done, Message = FormattableString.Invariant($"The backup of {takenAt.UtcDateTime:u} is saved.") };
     }
 
     public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => (await FindAsync(pattern)).ToByteArray();

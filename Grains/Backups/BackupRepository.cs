@@ -24,14 +24,13 @@ public sealed class BackupRepository(IBackupFolder folder)
     /// <summary>Opens a generation; without a name, the newest.</summary>
     public async Task<SavedGeneration> OpenAsync(string? name)
     {
-        var names = await ListAsync();
-        name ??= names.Length > 0 ? names[^1] : throw new IOException("There is no backup in this place.");
+        name ??= await ListAsync() is [.., var newest] ? newest : throw new IOException("There is no backup in this place.");
         var path = $"{Generations}/{name}";
-        var bytes = (names.Contains(name) ? await folder.ReadAsync(path) : null)
-            ?? throw new IOException($"There is no generation {name}. The newest are: {string.Join(", ", names.TakeLast(5))}.");
+        var bytes = (IsName(name) ? await folder.ReadAsync(path) : null)
+            ?? throw new IOException($"There is no generation {name}. The newest are: {string.Join(", ", (await ListAsync()).TakeLast(5))}.");
         var length = bytes.Length - SHA256.HashSizeInBytes;
         return length > 0 && SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length))
-            ? new SavedGeneration(this, name, Generation.Parser.ParseFrom(bytes, 0, length))
+            ? new SavedGeneration(ReadAsync, name, Generation.Parser.ParseFrom(bytes, 0, length))
             : throw new IOException($"{path} is damaged.");
     }
 
@@ -64,14 +63,18 @@ public sealed class BackupRepository(IBackupFolder folder)
         var bytes = generation.ToByteArray();
         await folder.WriteAsync($"{Generations}/{name}", (byte[])[.. bytes, .. SHA256.HashData(bytes)]);
         var removed = await PruneAsync([.. names, name], keep, present, warn);
-        return new AddedGeneration(new SavedGeneration(this, name, generation), writer.WrittenBytes + bytes.Length, removed);
+        return new AddedGeneration(new SavedGeneration(ReadAsync, name, generation), writer.WrittenBytes + bytes.Length, removed);
     }
 
-    internal static string PathOf(Piece piece) => Convert.ToHexStringLower(piece.Hash.Span) is var hash ? $"{Pieces}/{hash[..2]}/{hash}" : "";
+    internal static string PathOf(Piece piece)
+    {
+        var hash = Convert.ToHexStringLower(piece.Hash.Span);
+        return $"{Pieces}/{hash[..2]}/{hash}";
+    }
 
     internal static IEnumerable<Piece> PiecesOf(SavedChannel channel) => channel.StatePiece is { } state ? channel.Pieces.Append(state) : channel.Pieces;
 
-    internal async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
+    private async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
     {
         var bytes = await folder.ReadAsync(PathOf(piece));
         return bytes is not null && piece.Hash.Span.SequenceEqual(SHA256.HashData(bytes))

@@ -4,12 +4,15 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
 
-/// <summary>A generation of a <see cref="BackupRepository"/>, or a selection of its streams.</summary>
+/// <summary>A generation of a <see cref="BackupRepository"/>, a <see cref="BackupFile"/>, or a selection of its streams.</summary>
 public sealed class SavedGeneration
 {
-    private readonly BackupRepository _repository;
+    private readonly PieceReader _read;
 
-    internal SavedGeneration(BackupRepository repository, string name, Generation content) => (_repository, Name, Content) = (repository, name, content);
+    internal SavedGeneration(PieceReader read, string name, Generation content) => (_read, Name, Content) = (read, name, content);
+
+    /// <exception cref="IOException">The piece is missing or damaged.</exception>
+    internal delegate Task<byte[]> PieceReader(SavedChannel channel, Piece piece);
 
     public string Name { get; }
 
@@ -52,7 +55,7 @@ public sealed class SavedGeneration
 
     /// <summary>Each stream on its own; origins come before the streams that copy them.</summary>
     public IEnumerable<SavedGeneration> Split() => Content.Channels.Reverse()
-        .Select(channel => new SavedGeneration(_repository, Name, new Generation { Head = Content.Head, Channels = { channel } }));
+        .Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
 
     /// <summary>Reads every piece, and returns a sentence about each that is missing or damaged.</summary>
     /// <param name="results">What was found for pieces of other generations, which are not read again. Null for a sound one.</param>
@@ -80,7 +83,7 @@ public sealed class SavedGeneration
         await BackupPartHeader.WriteAsync(target, BackupPart.Head, Content.Head.ToByteArray(), cancellation);
         foreach (var channel in Content.Channels)
         {
-            var state = channel.StatePiece is { } large ? await _repository.ReadAsync(channel, large) : channel.State.Memory;
+            var state = channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;
             await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
             if (isStateFirst)
             {
@@ -89,7 +92,7 @@ public sealed class SavedGeneration
 
             foreach (var piece in channel.Pieces)
             {
-                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, await _repository.ReadAsync(channel, piece), cancellation);
+                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, await _read(channel, piece), cancellation);
             }
 
             if (!isStateFirst)
@@ -102,13 +105,13 @@ public sealed class SavedGeneration
     }
 
     private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
-        new(_repository, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) } });
+        new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) } });
 
     private async Task<string?> FindFaultAsync(SavedChannel channel, Piece piece)
     {
         try
         {
-            await _repository.ReadAsync(channel, piece);
+            await _read(channel, piece);
             return null;
         }
         catch (IOException exception)

@@ -35,7 +35,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
     }
 
     /// <summary>Logs that a fault has stopped a channel or a stream on this server.</summary>
-    public void Stopped(ChannelName channel, Exception exception) => LogStopped(exception, StreamChannels.Describe(channel.Value));
+    public void Stopped(ChannelName channel, Exception exception) => LogStopped(exception, channel.Described);
 
     /// <summary>A size in the largest unit of 1024 that it fills, as NATS Streaming writes it.</summary>
     internal static string Friendly(ulong bytes)

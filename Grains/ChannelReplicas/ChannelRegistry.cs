@@ -167,7 +167,7 @@ internal sealed class ChannelRegistry(
             var rest = TimeSpan.FromTicks(deadline - services.Now);
             if (rest <= TimeSpan.Zero)
             {
-                throw new ReplicaUnavailableException($"This server has not heard of the new {StreamChannels.Describe(name.Value)} yet.");
+                throw new ReplicaUnavailableException($"This server has not heard of the new {name.Described} yet.");
             }
 
             await changed.EndsWithinAsync(rest, services.Time);

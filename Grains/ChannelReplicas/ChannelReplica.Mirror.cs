@@ -78,7 +78,7 @@ public sealed partial class ChannelReplica
 
         var (isMirror, next) = (_tail!.IsMirror, _tail.NextSequence);
         var problem = isBatch
-            ? isMirror && next == firstSequence ? null : $"Message {firstSequence} does not come next in channel {Name.Shown}, which is at {next}."
+            ? isMirror && next == firstSequence ? null : $"Message {firstSequence} does not come next in {Name.Described}, which is at {next}."
             : isMirror || (next == 1 && _machine.Mirror == MirrorStage.None) ? null : HasOwnMessages;
         return problem is null ? null : OutOfOrder(problem);
     }

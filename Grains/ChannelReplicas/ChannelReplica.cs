@@ -442,7 +442,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         CompressedBatch.KindByte => CompressedBatch.TryRead(command, out var compressed)
             && ((_tail is { } tail && tail.TryFindProposed(compressed, out var batch)) || compressed.TryExpand(isKept: true, out batch))
                 ? batch
-                : throw new InvalidDataException("A channel's log holds a damaged compressed batch."),
+                : throw new InvalidDataException("The log holds a damaged compressed batch."),
         _ => null,
     };
 

@@ -111,7 +111,7 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong producerId
     }
 
     private static void Overtaken(ulong number, PublishProposal batch) =>
-        batch.Fail(OutOfOrder($"Batch {number} arrived after a later one, and is not in the channel."));
+        batch.Fail(OutOfOrder($"Batch {number} arrived after a later one, and is not stored."));
 
     private static ReplicaUnavailableException OutOfOrder(string message) => new(message) { Reason = ReplicaUnavailability.OutOfOrder };
 }

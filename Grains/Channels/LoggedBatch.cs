@@ -10,6 +10,6 @@ internal static class LoggedBatch
         var error = RecordBatch.TryRead(bytes, out var batch);
         return error == RecordBatchError.None
             ? batch
-            : throw new InvalidDataException($"A channel's log holds a damaged record batch: {error}.");
+            : throw new InvalidDataException($"The log holds a damaged record batch: {error}.");
     }
 }

@@ -112,7 +112,7 @@ internal sealed partial class ChannelDeliveries(
                 await ResumeAsync(number);
             }
 
-            LogResumed(numbers.Count, channel.Name);
+            LogResumed(numbers.Count, channel.Name.Described);
         }
         catch (Exception exception)
         {
@@ -199,6 +199,6 @@ internal sealed partial class ChannelDeliveries(
     [LoggerMessage(2004, LogLevel.Error, "Resuming the subscriptions of {Channel} failed")]
     private partial void LogNotResumed(Exception exception, string channel);
 
-    [LoggerMessage(2003, LogLevel.Debug, "Resumed {Count} subscriptions of channel {Channel}")]
-    private partial void LogResumed(int count, ChannelName channel);
+    [LoggerMessage(2003, LogLevel.Debug, "Resumed {Count} subscriptions of {Channel}")]
+    private partial void LogResumed(int count, string channel);
 }

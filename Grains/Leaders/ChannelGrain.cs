@@ -2,7 +2,6 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Metadata;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;
@@ -142,7 +141,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader ?? host.FindChannel(Name)?.LeaderName);
-            throw new LeaderMovedException($"Another server leads {StreamChannels.Describe(Name.Value)}, or none does now.", exception);
+            throw new LeaderMovedException($"Another server leads {Name.Described}, or none does now.", exception);
         }
     }
 

@@ -25,6 +25,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     private ulong _seenVersion;
     private int _ticks;
     private volatile bool _isLearner;
+    private volatile ulong[] _drained = [];
 
     /// <summary>
     /// Begins with <paramref name="initial"/>, which is empty on a newly admitted silo that has yet to learn the metadata. <paramref name="onPlacement"/> is
@@ -48,6 +49,9 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     internal Action? Led { get; init; }
 
     internal Replica Replica => _replica;
+
+    /// <summary>Whether a silo is drained. Any thread.</summary>
+    internal bool HasDrained => _drained.Length > 0;
 
     /// <summary>Whether this silo has its vote in the metadata, or is to have none. Any thread.</summary>
     internal bool IsCurrent => _isLearner || _replica.IsCurrent;
@@ -115,7 +119,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         CreateChannel = new CreateChannel
         {
             Name = name, MaxChannels = maxChannels, Replicas = replicas, MaxOfAccount = quota?.MaxChannels ?? 0, CountsAlike = quota is { IsOfTier: true },
-            Absent = { Absent() },
+            Absent = { Avoided(replicas) },
         },
     });
 
@@ -129,7 +133,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
             Stream = StreamCodec.ToRecord(stream),
             MaxOfAccount = quota?.MaxChannels ?? 0,
             CountsAlike = quota is { IsOfTier: true },
-            Absent = { Absent() },
+            Absent = { Avoided(stream.Replicas) },
         },
     });
 
@@ -148,7 +152,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
                 Stream = StreamCodec.ToRecord(stream),
                 Replicas = stream.Replicas,
                 Leader = leader.Value,
-                Absent = { Absent() },
+                Absent = { Avoided(stream.Replicas) },
             },
         });
 
@@ -268,6 +272,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         {
             _seenVersion = _machine.PlacementVersion;
             _isLearner = _machine.Learners.Contains(_replica.Id.Value);
+            _drained = [.. _machine.Silos.Present.Where(silo => _machine.Silos.All[silo].IsDrained).Select(static silo => silo.Value)];
             _onPlacement(_machine);
         }
     }
@@ -319,6 +324,15 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         : _services.Peers.Current.Silos.Keys
             .Where(silo => silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo))
             .Order().Select(static silo => silo.Value);
+
+    /// <summary>The absent silos, and the drained ones unless these are needed: a replica is better there than on a silo that is down.</summary>
+    private IEnumerable<ulong> Avoided(int replicas)
+    {
+        List<ulong> avoided = [.. Absent().Union(_drained).Order()];
+        return _services.Level.InForce >= FormatLevels.Resizing && _services.Peers.Current.Silos.Count - avoided.Count >= Math.Max(1, replicas)
+            ? avoided
+            : Absent();
+    }
 
     private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
@@ -27,7 +28,7 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
                 if (await metadata().QueryAsync(machine => machine.Find(placement.Group)) is { } now
                     && now.Replicas.SequenceEqual(placement.Replicas) && now.Leaving.SequenceEqual(placement.Leaving))
                 {
-                    LogBegunEmpty(StreamChannels.Describe(channel));
+                    LogBegunEmpty(new ChannelName(channel).Described);
                     await metadata().RecreateAsync(channel, now);
                 }
             });
@@ -43,11 +44,11 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
     {
         if (mayLackEntries)
         {
-            LogMinorityLeft(StreamChannels.Describe(channel));
+            LogMinorityLeft(new ChannelName(channel).Described);
         }
         else
         {
-            LogHalfLeft(StreamChannels.Describe(channel));
+            LogHalfLeft(new ChannelName(channel).Described);
         }
     }
 

@@ -25,9 +25,6 @@ internal static class StreamChannels
     /// <summary>The name of a channel's stream if it was created as one; else null.</summary>
     public static string? FindStream(string? channel) => channel is not null && IsStream(channel) ? StreamOf(channel) : null;
 
-    /// <summary>Names a channel in a sentence as its users know it.</summary>
-    public static string Describe(string channel) => new ChannelName(channel).Described;
-
     /// <summary>The channel of a stream, which may be one that clients of NATS Streaming know.</summary>
     public static string ChannelOf(StreamSettings stream) => stream.Channel.Length > 0 ? stream.Channel : ChannelOf(stream.Name);
 

@@ -24,9 +24,6 @@ namespace Bayou.Grains.Migration;
 /// </summary>
 internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, TimeProvider time, PayloadCipher? cipher)
 {
-    /// <summary>Bytes of messages to restore in one call.</summary>
-    private const int TargetBytes = 512 * 1024;
-
     private readonly RecordEncryption _encryption = new(cipher, part => host.Level >= FormatLevels.Of(part));
     private readonly StandIns _standIns = new();
     private BackupHead? _head;
@@ -168,21 +165,16 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
 
     private async Task StoreAsync(IEnumerable<StoredMessage> messages)
     {
-        var (part, bytes) = (new List<StoredMessage>(), 0);
-        foreach (var message in messages.Append<StoredMessage?>(null))
+        foreach (var (part, schedules) in RestoreSteps.Split(messages, _firings!))
         {
-            if (part.Count > 0 && (message is null || bytes >= TargetBytes))
+            // This server's own knowledge has to do for each part: asking the leader of the metadata would cost a round trip.
+            if (await host.Metadata.QueryAsync(machine => machine.Channels.GetValueOrDefault(Name.Value)?.Group) != _group
+                || await LeaderCalls.RetryAsync(time, () => grains.GetStream(Name.Value).RestoreAsync(part, schedules)) is null)
             {
-                NextFiring[] schedules = [.. part.SelectMany(one => _firings![one.Sequence])];
-                await CallAsync(stream => stream.RestoreAsync([.. part], schedules));
-                (_last, part, bytes) = (part[^1].Sequence, [], 0);
+                throw Deleted();
             }
 
-            if (message is not null)
-            {
-                part.Add(message);
-                bytes += message.Headers.Length + message.Payload.Length + 64;
-            }
+            _last = part[^1].Sequence;
         }
     }
 
@@ -227,13 +219,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         {
             // In a stream that removes acknowledged messages, one that was given up must stay.
             var keepsGivenUp = wanted.Retention != StreamRetention.Limits && consumer.FirstGivenUp > 0 && consumer.FirstGivenUp <= consumer.AckFloor;
-            var settings = consumer.Settings with
-            {
-                Start = ConsumerStart.Sequence,
-                StartAfter = keepsGivenUp ? consumer.FirstGivenUp - 1 : consumer.AckFloor,
-                StartDeliveries = consumer.AckFloorCount,
-                TakesOver = string.Empty,
-            };
+            var settings = consumer.Settings.ForRestore(keepsGivenUp ? consumer.FirstGivenUp - 1 : consumer.AckFloor, consumer.AckFloorCount);
             var change = await CallAsync(stream => stream.PutConsumerAsync(settings, ConsumerIntent.Create));
             if (change is not { Outcome: ConsumerOutcome.Done })
             {

@@ -113,7 +113,7 @@ public sealed partial class ImportWriter
         if (log.LastSequence != machine.LastSequence)
         {
             throw new IOException(
-                $"The backup has messages of {StreamChannels.Describe(name)} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
+                $"The backup has messages of {new ChannelName(name).Described} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
         }
 
         RemoveReceivers(machine);

@@ -125,7 +125,7 @@ public sealed partial class ImportWriter
         return created is { Error: null, StreamOutcome: StreamOutcome.Done }
             ? created.Group
             : throw new SourceException(
-                $"The {StreamChannels.Describe(command.Name)} cannot be created: {created.Error ?? $"{created.StreamOutcome} {created.Stream}"}.");
+                $"The {new ChannelName(command.Name).Described} cannot be created: {created.Error ?? $"{created.StreamOutcome} {created.Stream}"}.");
     }
 
     private void Keep(GroupId group, ulong index, ChannelStateMachine machine)

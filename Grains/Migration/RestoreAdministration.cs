@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Records.Encryption;
@@ -55,13 +54,6 @@ public sealed partial class RestoreAdministration(
         upload.Deadline = time.CreateTimer(_ => Expire(id), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
         _waiting[id] = upload;
         return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = "The restore waits for more." };
-    }
-
-    public async Task<AdminResult> NoteBackupAsync(DateTimeOffset takenAt)
-    {
-        var row = await host.Metadata.ReadRowAsync(MetadataStateMachine.BackupRow);
-        await host.Metadata.PutRowAsync(MetadataStateMachine.BackupRow, row?.Version ?? 0, MetadataStateMachine.BackupValue(takenAt));
-        return new AdminResult { Outcome = AdminOutcome.Done, Message = FormattableString.Invariant($"The backup of {takenAt.UtcDateTime:u} is saved.") };
     }
 
     private static AdminResult Refuse(string reason) => new() { Outcome = AdminOutcome.Refused, Message = reason };

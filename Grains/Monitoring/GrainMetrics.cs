@@ -21,18 +21,23 @@ public sealed class GrainMetrics
         _host = host;
         var meter = meters.Create(MeterName);
         meter.CreateObservableUpDownCounter("bayou.streaming.clients", () => sessions.Value, "{client}", "Sessions of clients that this server looks after.");
-        meter.CreateObservableUpDownCounter("bayou.streaming.channels", () => host.Registry.PlacementCount, "{channel}", "Channels of the cluster.");
-        meter.CreateObservableUpDownCounter("bayou.streaming.channels.led", () => host.Services.Led.Value, "{channel}", "Channels that this server leads.");
-        meter.CreateObservableUpDownCounter("bayou.streaming.replicas", () => host.Channels.Count, "{replica}", "Replicas of channels on this server.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.streams", () => host.Registry.PlacementCount, "{stream}", "Streams of the cluster, those of NATS Streaming included.");
+        meter.CreateObservableUpDownCounter("bayou.streaming.streams.led", () => host.Services.Led.Value, "{stream}", "Streams that this server leads.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.channels", () => host.Registry.PlacementCount, "{channel}", "The earlier name of bayou.streaming.streams.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.channels.led", () => host.Services.Led.Value, "{channel}", "The earlier name of bayou.streaming.streams.led.");
+        meter.CreateObservableUpDownCounter("bayou.streaming.replicas", () => host.Channels.Count, "{replica}", "Replicas of streams on this server.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.replicas.leaderless", CountLeaderless, "{replica}",
-            "Replicas on this server, of channels and of the metadata, that look for a leader.");
+            "Replicas on this server, of streams and of the metadata, that look for a leader.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.replicas.stopped", () => host.Channels.Count(static channel => channel.IsStopped), "{replica}",
             "Replicas on this server that a fault has stopped.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.messages", () => host.Answered.Sum(static channel => channel.MessageCount), "{message}",
-            "Messages in the channels that this server answers for.");
+            "Messages in the streams that this server answers for.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.messages.size", () => host.Answered.Sum(static channel => channel.StoredBytes), "By", "Size of these messages.");
         meter.CreateObservableCounter(

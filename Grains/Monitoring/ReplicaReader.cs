@@ -9,10 +9,10 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Describes the replicas of this silo.</summary>
 public sealed class ReplicaReader(ReplicaHost host)
 {
-    /// <summary>Reads the lengths of all files.</summary>
-    public Task<ServerFacts> DescribeServerAsync() => host.Services.Scheduler.ReadAsync(() => new ServerFacts(
+    /// <summary>The disk costs a look at the length of each file.</summary>
+    public Task<ServerFacts> DescribeServerAsync(bool withDisk) => host.Services.Scheduler.ReadAsync(() => new ServerFacts(
         [.. host.Tags],
-        host.Services.Store.Files is { } files && files.MeasureFiles() is var sizes
+        withDisk && host.Services.Store.Files is { } files && files.MeasureFiles() is var sizes
             ? new DiskUsage(sizes.Messages, sizes.Journal, sizes.Ballast, sizes.Other, files.FreeBytes)
             : null));
 

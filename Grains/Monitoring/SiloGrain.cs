@@ -22,7 +22,7 @@ public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelR
 
     public Task<bool> TransferAsync(ulong group, ulong target) => host.TransferAsync(new GroupId(group), new SiloNumber(target));
 
-    public Task<ServerFacts> DescribeServerAsync() => replicas.DescribeServerAsync();
+    public Task<ServerFacts> DescribeServerAsync(bool withDisk) => replicas.DescribeServerAsync(withDisk);
 
     public async Task<bool> TellTagsAsync()
     {

@@ -409,7 +409,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private bool IsOutdated => Volatile.Read(ref _isOutdated) != 0;
 
     private ReplicaUnavailableException NotHere(ChannelName name, ChannelPlacement placement) =>
-        new($"This server has no replica of {StreamChannels.Describe(name.Value)}.")
+        new($"This server has no replica of {name.Described}.")
         {
             Reason = ReplicaUnavailability.NotLeader,
             Leader = _channels.LeaderCandidates(placement).FirstOrDefault(),
@@ -518,7 +518,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     private void OnChannelLed(ChannelReplica channel)
     {
-        LogLed(channel.Name);
+        LogLed(channel.Name.Described);
         ChannelLed?.Invoke(channel);
     }
 
@@ -618,8 +618,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     [LoggerMessage(2221, LogLevel.Information, "Room for messages on the disk again: this server leads its share again")]
     private partial void LogRoom();
 
-    [LoggerMessage(2203, LogLevel.Debug, "Leads channel {Channel}")]
-    private partial void LogLed(ChannelName channel);
+    [LoggerMessage(2203, LogLevel.Debug, "Leads {Channel}")]
+    private partial void LogLed(string channel);
 }
 
 /// <summary>A channel of this silo, or the error text for the client that asked for it.</summary>

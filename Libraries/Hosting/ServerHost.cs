@@ -44,6 +44,7 @@ internal static class ServerHost
             .AddStan(options)
             .AddJetStream(options, ClientTimeout(options, store))
             .AddSilo(options, features);
+        ClientRequests.AddTo(builder.Services);
         var app = builder.Build(options, features);
         if (!options.Gateway.Uplink.IsUsed)
         {
@@ -55,6 +56,7 @@ internal static class ServerHost
         app.MapAdministration();
         if (!options.Gateway.Uplink.IsUsed)
         {
+            // Behind another NATS system the user of a request is unknown, and any client could listen to the answers.
             ClientRequests.Serve(app);
         }
 

@@ -15,6 +15,9 @@ internal sealed class AdminClient : IDisposable
 
     private readonly HttpClient _http;
 
+    /// <summary>Said after a timeout: a nats-server with JetStream takes these requests, and answers none.</summary>
+    private readonly string _advice = "";
+
     /// <param name="server">The server's address, with <c>user:password@</c> before the host if it requires a login.</param>
     /// <param name="timeout">How long to wait for an answer; null for the usual time.</param>
     public AdminClient(Uri server, TimeSpan? timeout = null)
@@ -35,6 +38,7 @@ internal sealed class AdminClient : IDisposable
     {
         _http = new HttpClient(new ClientPortHandler(server)) { BaseAddress = new Uri("http://client-port"), Timeout = timeout ?? TimeLimit };
         Address = server.Url;
+        _advice = $" {ClientPortHandler.BehindNats}";
     }
 
     /// <summary>The server's address, without a login.</summary>
@@ -81,11 +85,12 @@ internal sealed class AdminClient : IDisposable
         }
         catch (JsonException exception)
         {
-            throw new HttpRequestException("This address has no such page. It may be a gateway, an older version, or another program than Bayou.", exception);
+            throw new HttpRequestException(
+                "This address has no such page. It may be an older version, not Bayou, or a gateway, which takes commands at its client port.", exception);
         }
         catch (TaskCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            throw new HttpRequestException($"No answer within {_http.Timeout.TotalSeconds} seconds.", exception);
+            throw new HttpRequestException($"No answer within {_http.Timeout.TotalSeconds} seconds.{_advice}", exception);
         }
     }
 }
@@ -100,8 +105,8 @@ internal sealed record AdminAnswer(HttpStatusCode Status, string Text, JsonEleme
         : AdminExitCode.Refused;
 }
 
-/// <summary>Ends a command of several requests, one of which the server has refused.</summary>
-internal sealed class AdminRefusalException(AdminAnswer answer) : Exception(answer.Text)
+/// <summary>Ends a command whose request the server has answered with an error.</summary>
+internal sealed class ErrorAnswerException(AdminAnswer answer) : Exception(answer.Text)
 {
     public AdminAnswer Answer => answer;
 }

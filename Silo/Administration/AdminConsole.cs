@@ -70,7 +70,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     /// <summary>Makes a command read a page, by its path below <c>/bayou</c>.</summary>
     public Command Read(Command command, string page, Func<ParseResult, Dictionary<string, object?>> query, Func<JsonElement, string> format)
     {
-        command.SetAction((parse, cancellation) => ExecuteAsync(parse, client => client.GetAsync(page, query(parse), cancellation), format));
+        command.SetAction((parse, cancellation) => PrintAsync(parse, client => client.GetAsync(page, query(parse), cancellation), format));
         return command;
     }
 
@@ -78,7 +78,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     public Command Act(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request)
     {
         command.Options.Add(DryRun);
-        command.SetAction((parse, cancellation) => ExecuteAsync(
+        command.SetAction((parse, cancellation) => PrintAsync(
             parse,
             client => client.ActAsync(action, new Dictionary<string, object?>(request(parse)) { ["dry_run"] = parse.GetValue(DryRun) }, cancellation),
             AdminTables.Action));
@@ -86,13 +86,14 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     }
 
     /// <summary>
-    /// Like the other overload, for a page that lists channels. If a name without wildcards matches no channel, reports that and fails instead of showing an
-    /// empty page.
+    /// Like the other overload, for a page that lists channels. If a name without wildcards matches nothing, reports that there is no
+    /// <paramref name="noun"/> of that name, and fails instead of showing an empty page.
     /// </summary>
-    public async Task<int> ExecuteAsync(ParseResult parse, string? name, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format)
+    public async Task<int> PrintAsync(
+        ParseResult parse, string noun, string? name, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format)
     {
         var isMissing = false;
-        var exitCode = await ExecuteAsync(
+        var exitCode = await PrintAsync(
             parse,
             async client =>
             {
@@ -107,43 +108,32 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
             return exitCode;
         }
 
-        await errors.WriteLineAsync($"There is no channel {name}.");
+        await errors.WriteLineAsync($"There is no {noun} {name}.");
         return AdminExitCode.Refused;
     }
 
     /// <summary>Sends a request and prints the answer, as JSON or through <paramref name="format"/>.</summary>
-    public async Task<int> ExecuteAsync(ParseResult parse, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format, TimeSpan? timeout = null)
+    public Task<int> PrintAsync(ParseResult parse, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format, TimeSpan? timeout = null)
+    {
+        return RunAsync(parse, "Failed", AskAsync, timeout);
+
+        async Task<int> AskAsync(AdminClient client)
+        {
+            var answer = await ask(client);
+            await output.WriteAsync(parse.GetValue(_json) ? answer.Text : answer.IsSuccess ? format(answer.Content) : throw new ErrorAnswerException(answer));
+            return answer.ExitCode;
+        }
+    }
+
+    /// <summary>Runs a command with a client, and reports how it fails. A failure with files is reported behind <paramref name="failure"/>.</summary>
+    public async Task<int> RunAsync(ParseResult parse, string failure, Func<AdminClient, Task<int>> run, TimeSpan? timeout = null)
     {
         using var client = Connect(parse, timeout);
         try
         {
-            var answer = await ask(client);
-            if (parse.GetValue(_json))
-            {
-                await output.WriteAsync(answer.Text);
-            }
-            else
-            {
-                await (answer.IsSuccess ? output : errors).WriteAsync(answer.IsSuccess ? format(answer.Content) : AdminTables.Refusal(answer));
-            }
-
-            return answer.ExitCode;
-        }
-        catch (HttpRequestException exception)
-        {
-            return await ReportUnavailableAsync(client, exception);
-        }
-    }
-
-    /// <summary>Runs a command of several requests, which may use files. A failure with those is reported behind <paramref name="failure"/>.</summary>
-    public async Task<int> RunAsync(ParseResult parse, string failure, Func<AdminClient, Task<int>> run)
-    {
-        using var client = Connect(parse);
-        try
-        {
             return await run(client);
         }
-        catch (AdminRefusalException refusal)
+        catch (ErrorAnswerException refusal)
         {
             await errors.WriteAsync(AdminTables.Refusal(refusal.Answer));
             return refusal.Answer.ExitCode;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Bayou.Silo.Commands;
+using Bayou.Storage.Disk;
 
 namespace Bayou.Silo.Administration;
 
@@ -63,13 +64,11 @@ internal static class AdminTables
         foreach (var silo in silos)
         {
             string[] parts = ["messages", "journal", "ballast", "other", "free"];
-            table.Add([Text(silo, "node_id"), .. parts.Select(part => InMebibytes(silo.GetProperty("disk").GetProperty(part).GetInt64()))]);
+            table.Add([Text(silo, "node_id"), .. parts.Select(part => silo.GetProperty("disk").GetProperty(part).GetInt64().InMebibytes())]);
         }
 
         return silos.Count == 0 ? "" : $"\n{table}";
     }
-
-    public static string InMebibytes(long bytes) => FormattableString.Invariant($"{bytes / (double)(1 << 20):N1} MiB");
 
     private static string Stopped(JsonElement counts) => counts.TryGetProperty("stopped", out var stopped) && stopped.GetInt32() > 0
         ? $"{Text(counts, "stopped")} stopped by a fault: \"bayou cluster groups --state stopped\" names them and their servers\n"

@@ -90,7 +90,7 @@ internal sealed class BackupCommand(AdminConsole console)
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
         var (file, refusal) = await client.DownloadAsync($"backup?channel={Uri.EscapeDataString(parse.GetValue(_channel) ?? "")}", cancellation);
-        await using (file ?? throw new AdminRefusalException(refusal!))
+        await using (file ?? throw new ErrorAnswerException(refusal!))
         {
             var (takenAt, line) = Save(file, path);
             await console.Output.WriteAsync(line);

@@ -44,8 +44,8 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
         {
             // Streams have a list of their own; scripts still find them here.
             var only = parse.GetValue(_pattern) is null && !parse.GetValue<bool>("--json") ? "&only=stan" : "";
-            return console.ExecuteAsync(
-                parse, parse.GetValue(_pattern), client => client.GetAsync($"channels?{PageOf(parse)}{only}", cancellation), ChannelTables.Channels);
+            return console.PrintAsync(
+                parse, "channel", parse.GetValue(_pattern), client => client.GetAsync($"channels?{PageOf(parse)}{only}", cancellation), ChannelTables.Channels);
         });
         return command;
     }
@@ -60,8 +60,9 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
         {
             _pattern, state, client, durable, _offset, _limit,
         };
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
+        command.SetAction((parse, cancellation) => console.PrintAsync(
             parse,
+            "channel",
             parse.GetValue(_pattern),
             parsed => parsed.GetAsync(
                 $"subscriptions?{PageOf(parse)}&only=subscribed&state={parse.GetValue(state)}"

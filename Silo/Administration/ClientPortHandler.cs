@@ -10,6 +10,9 @@ namespace Bayou.Silo.Administration;
 /// <summary>Carries requests for pages and actions over a NATS connection instead of HTTP; see <see cref="ClientRequests"/>.</summary>
 internal sealed class ClientPortHandler : HttpMessageHandler
 {
+    /// <summary>The advice for an address that may be that of a nats-server.</summary>
+    public const string BehindNats = "If it is a nats-server with Bayou behind it, ask the monitoring port of Bayou: -s http://host:8222.";
+
     /// <summary>Longer than any wait of the callers, who cancel their requests themselves.</summary>
     private static readonly NatsSubOpts Patient = new() { Timeout = TimeSpan.FromDays(1), ThrowIfNoResponders = true };
 
@@ -106,7 +109,7 @@ internal sealed class ClientPortHandler : HttpMessageHandler
         }
         catch (NatsNoRespondersException exception)
         {
-            throw new HttpRequestException("This address takes no such request. It may be a gateway, an older version, or not Bayou.", exception);
+            throw new HttpRequestException($"This address takes no such request. It may be an older version, or not Bayou. {BehindNats}", exception);
         }
         catch (NatsException exception)
         {

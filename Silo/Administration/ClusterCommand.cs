@@ -35,7 +35,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     private Command Status()
     {
         var command = new Command("status", "Show the nodes of the cluster, and the number of groups that need attention");
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, client => client.ClusterAsync(cancellation), AdminTables.Cluster));
+        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => client.GetAsync("cluster?disk=1", cancellation), AdminTables.Cluster));
         return command;
     }
 
@@ -50,8 +50,9 @@ internal sealed class ClusterCommand(AdminConsole console)
         {
             state, channel, offset, limit,
         };
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
+        command.SetAction((parse, cancellation) => console.PrintAsync(
             parse,
+            "stream",
             parse.GetValue(state) is null ? parse.GetValue(channel) : null,
             client => client.GetAsync(
                 string.Create(
@@ -68,7 +69,7 @@ internal sealed class ClusterCommand(AdminConsole console)
         var group = new Argument<string>("group") { Description = "Number of the group, or name of its stream or channel" };
         var to = new Option<string?>("--to") { Description = "New leader (default: the node that leads the fewest groups)" };
         var command = new Command("transfer", "Move the leadership of a group to another node") { group, to, console.DryRun };
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
+        command.SetAction((parse, cancellation) => console.PrintAsync(
             parse,
             client => client.ActAsync(
                 "cluster/transfer",
@@ -97,7 +98,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     {
         var command = new Command("keys", "Read all messages, and count those under the encryption key, under former keys, and in plain");
         command.SetAction((parse, cancellation) =>
-            console.ExecuteAsync(parse, client => client.GetAsync("keys", cancellation), KeyTable.Of, timeout: TimeSpan.FromDays(1)));
+            console.PrintAsync(parse, client => client.GetAsync("keys", cancellation), KeyTable.Of, timeout: TimeSpan.FromDays(1)));
         return command;
     }
 
@@ -111,7 +112,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     private async Task<int> ActAsync(ParseResult parse, string action, string? node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
         var request = new Dictionary<string, object?> { ["node_id"] = node, ["dry_run"] = parse.GetValue(console.DryRun) };
-        var exitCode = await console.ExecuteAsync(parse, client => client.ActAsync($"cluster/{action}", request, cancellation), AdminTables.Action);
+        var exitCode = await console.PrintAsync(parse, client => client.ActAsync($"cluster/{action}", request, cancellation), AdminTables.Action);
         return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
             ? exitCode
             : await WaitAsync(parse, node ?? "", isDone, cancellation);

@@ -63,7 +63,7 @@ internal sealed class ConsumerCommand(AdminConsole console)
         command.Arguments.Add(sequences);
         command.Options.Add(all);
         command.Options.Add(console.DryRun);
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, client => SettleAsync(client, parse, cancellation), AdminTables.Action));
+        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => SettleAsync(client, parse, cancellation), AdminTables.Action));
         return command;
 
         async Task<AdminAnswer> SettleAsync(AdminClient client, ParseResult parse, CancellationToken cancellation)

@@ -20,7 +20,9 @@ internal static class KeyTable
             "none" => "This server has no encryption key.\n",
             "waiting" => "Not every server has this key yet, so new messages are stored as before. Keep prev_key, if there is one.\n",
             _ => "The key is in force on all servers, and no configuration needs prev_key.\n"
-                + (sums[1] == 0 ? "" : "A former key still opens the messages under it, until they are removed.\n"),
+                + (sums[1] == 0 ? "" : "A former key and the files still open the messages under it and under earlier keys, until they are removed.\n")
+                + (sums[1] + sums[2] == 0 ? "" : "No stored message is encrypted again. For that, back its stream up, delete it, and restore it.\n")
+                + "Backups keep messages under the key that they had.\n",
         };
     }
 }

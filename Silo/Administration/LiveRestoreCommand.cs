@@ -5,7 +5,7 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary><c>bayou restore --server</c>: restores streams from a repository of backups into a running server or cluster.</summary>
+/// <summary><c>bayou restore --server</c>: restores streams from a backup into a running server or cluster.</summary>
 internal sealed class LiveRestoreCommand(AdminConsole console)
 {
     public const string Name = "restore";
@@ -16,7 +16,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
     private readonly BackupPlace _place = new();
     private readonly Option<string> _from = new("--from")
     {
-        Description = "Directory, or s3://bucket/folder, that \"bayou backup --to\" has written",
+        Description = "File, directory, or s3://bucket/folder that \"bayou backup\" has written",
         HelpName = "place",
         Required = true,
     };
@@ -50,7 +50,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
             offset += count;
             if (!answer.IsSuccess)
             {
-                throw new AdminRefusalException(answer);
+                throw new ErrorAnswerException(answer);
             }
         }
 
@@ -60,10 +60,12 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
     private async Task<int> RestoreAsync(ParseResult parse, AdminClient client, CancellationToken cancellation)
     {
         var from = parse.GetValue(_from)!;
-        using var folder = BackupPlace.IsRepository(from)
-            ? BackupPlace.Open(from)
-            : throw new IOException($"{from} is no directory. A running cluster is restored from what \"bayou backup --to\" has written.");
-        var (missing, existing) = await (await _place.SelectAsync(parse, folder)).CompareAsync(new RemoteBackupSource(client, cancellation));
+        using var folder = BackupPlace.IsRepository(from) ? BackupPlace.Open(from) : null;
+        await using var file = folder is null && from != "-" ? File.OpenRead(from) : null;
+        var chosen = folder is not null ? await _place.SelectAsync(parse, folder)
+            : file is { CanSeek: true } ? _place.Select(parse, BackupFile.Open(file, Path.GetFileName(from)))
+            : throw new IOException("The backup is checked before anything is changed, and so read twice. Save it to a file, and name that.");
+        var (missing, existing) = await chosen.CompareAsync(new RemoteBackupSource(client, cancellation));
         if (existing.Streams.Count > 0 && !parse.GetValue(_skip))
         {
             throw new IOException(
@@ -71,7 +73,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
                 + "Delete what is to be replaced, or add --skip-existing.");
         }
 
-        await BackupPlace.RequireWholeAsync(missing);
+        await (folder is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(missing));
         await console.Output.WriteLineAsync($"Generation {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         foreach (var stream in missing.Split())
         {

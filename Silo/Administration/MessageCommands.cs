@@ -26,7 +26,7 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
         var until = new Option<DateTimeOffset?>("--until") { Description = "Only messages before this time", CustomParser = OptionValues.Moment };
         var limit = new Option<int>("--limit") { Description = "Number of messages, up to 100", DefaultValueFactory = static _ => 10 };
         var command = new Command(name, "Show the newest messages, or search them") { owner, subject, text, from, before, since, until, limit };
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
+        command.SetAction((parse, cancellation) => console.PrintAsync(
             parse,
             client => SearchAsync(
                 client,

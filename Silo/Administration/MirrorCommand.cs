@@ -15,7 +15,7 @@ internal sealed class MirrorCommand(AdminConsole console)
     private Command Status()
     {
         var command = new Command("status", "Show the progress of each channel and stream");
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, client => client.GetAsync("mirror", cancellation), Channels));
+        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => client.GetAsync("mirror", cancellation), Channels));
         return command;
     }
 
@@ -28,7 +28,7 @@ internal sealed class MirrorCommand(AdminConsole console)
         {
             channel, stream, force, console.DryRun,
         };
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
+        command.SetAction((parse, cancellation) => console.PrintAsync(
             parse,
             client => client.ActAsync(
                 "mirror/finish",

@@ -38,7 +38,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
 
                 if (!mayRepeat || refusal!.Status != HttpStatusCode.ServiceUnavailable)
                 {
-                    throw new AdminRefusalException(refusal!);
+                    throw new ErrorAnswerException(refusal!);
                 }
             }
             catch (Exception exception) when (mayRepeat && exception is HttpRequestException or IOException)

@@ -14,7 +14,7 @@ internal sealed class BackupPlace
     public static bool IsRepository(string place) => place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || Directory.Exists(place);
 
     public static IBackupFolder Open(string place) =>
-        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? new BucketFolder(place)
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? BucketFolder.Open(place)
         : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
         : new DirectoryFolder(place);
 
@@ -40,5 +40,9 @@ internal sealed class BackupPlace
     public bool IsChosen(ParseResult parse) => (parse.GetValue(_generation) ?? parse.GetValue(_account) ?? parse.GetValue(_stream)) is not null;
 
     public async Task<SavedGeneration> SelectAsync(ParseResult parse, IBackupFolder folder) =>
-        (await new BackupRepository(folder).OpenAsync(parse.GetValue(_generation))).Select(parse.GetValue(_account), parse.GetValue(_stream));
+        Select(parse, await new BackupRepository(folder).OpenAsync(parse.GetValue(_generation)));
+
+    public SavedGeneration Select(ParseResult parse, SavedGeneration backup) => (parse.GetValue(_generation) ?? backup.Name) == backup.Name
+        ? backup.Select(parse.GetValue(_account), parse.GetValue(_stream))
+        : throw new IOException("A file has no generations. Leave --generation out.");
 }

@@ -17,20 +17,27 @@ internal sealed class BucketFolder : IBackupFolder
     private static readonly TimeSpan LockTime = TimeSpan.FromMinutes(5);
 
     private readonly AmazonS3Client _s3;
+    private readonly TimeProvider _time;
     private readonly string _bucket;
     private readonly string _prefix;
 
     /// <param name="url">Such as <c>s3://bucket/folder</c>.</param>
-    public BucketFolder(string url)
+    /// <param name="s3">The client, which ends with this folder.</param>
+    /// <param name="time">The clock of the lock.</param>
+    public BucketFolder(string url, AmazonS3Client s3, TimeProvider time)
     {
         var parts = url[Scheme.Length..].Split('/', 2);
         (_bucket, _prefix) = (parts[0], parts is [_, var path] && path.Trim('/') is { Length: > 0 } folder ? folder + "/" : "");
+        (_s3, _time) = (s3, time);
+    }
 
+    public static BucketFolder Open(string url)
+    {
         // Other servers than AWS know neither a bucket in the host name nor the checksums that the library would add.
         var address = Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL_S3") ?? Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL");
         try
         {
-            _s3 = new AmazonS3Client(string.IsNullOrEmpty(address) ? new AmazonS3Config() : new AmazonS3Config
+            var s3 = new AmazonS3Client(string.IsNullOrEmpty(address) ? new AmazonS3Config() : new AmazonS3Config
             {
                 ServiceURL = address,
                 ForcePathStyle = true,
@@ -38,6 +45,7 @@ internal sealed class BucketFolder : IBackupFolder
                 RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
                 ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
             });
+            return new BucketFolder(url, s3, TimeProvider.System);
         }
         catch (AmazonClientException exception)
         {
@@ -84,7 +92,7 @@ internal sealed class BucketFolder : IBackupFolder
         catch (AmazonS3Exception exception) when (exception.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
         {
             var renewed = (await _s3.GetObjectMetadataAsync(_bucket, _prefix + LockName)).LastModified?.ToUniversalTime();
-            if (TimeProvider.System.GetUtcNow().UtcTicks - renewed?.Ticks < LockTime.Ticks)
+            if (_time.GetUtcNow().UtcTicks - renewed?.Ticks < LockTime.Ticks)
             {
                 throw new IOException($"Another backup is writing here. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.", exception);
             }
@@ -123,12 +131,13 @@ internal sealed class BucketFolder : IBackupFolder
     private sealed class Lease : IAsyncDisposable
     {
         private readonly BucketFolder _folder;
-        private readonly PeriodicTimer _timer = new(LockTime / 5, TimeProvider.System);
+        private readonly PeriodicTimer _timer;
         private readonly Task _renewing;
 
         public Lease(BucketFolder folder)
         {
             _folder = folder;
+            _timer = new(LockTime / 5, folder._time);
             _renewing = RenewAsync();
         }
 

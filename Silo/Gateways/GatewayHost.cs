@@ -1,4 +1,5 @@
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
@@ -57,6 +58,7 @@ internal static class GatewayHost
         builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
         var app = builder.Build(options, Features.OfGateway);
         app.MapCommonPages(options);
+        ClientRequests.Relay(app.Services);
         return app;
     }
 

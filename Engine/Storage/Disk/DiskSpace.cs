@@ -143,8 +143,8 @@ internal sealed class DiskSpace
         Volatile.Write(ref _isLow, free < _threshold);
         if (free < _threshold && !Interlocked.Exchange(ref _isShort, true))
         {
-            _log($"This server takes no messages: the disk has {InMebibytes(free)} left, and {InMebibytes(_threshold)} stay free for everything else. "
-                + (_disk.CapacityBytes < 2 * _threshold ? $"With {InMebibytes(_disk.CapacityBytes)} in all it is too small." : "Free some space."));
+            _log($"This server takes no messages: the disk has {free.InMebibytes()} left, and {_threshold.InMebibytes()} stay free for everything else. "
+                + (_disk.CapacityBytes < 2 * _threshold ? $"With {_disk.CapacityBytes.InMebibytes()} in all it is too small." : "Free some space."));
             BecameLow?.Invoke();
         }
         else if (free > _threshold + (_threshold / 4))
@@ -153,6 +153,4 @@ internal sealed class DiskSpace
             Volatile.Write(ref _isShort, false);
         }
     }
-
-    private static string InMebibytes(long bytes) => $"{bytes / (double)(1 << 20):0.#} MiB";
 }

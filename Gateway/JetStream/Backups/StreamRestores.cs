@@ -26,9 +26,6 @@ internal sealed partial class StreamRestores(
     /// <summary>Most backups that may be uploaded or restored at a time.</summary>
     private const int MaxUnderWay = 16;
 
-    /// <summary>Bytes of messages to restore in one call.</summary>
-    private const int TargetBytes = 512 * 1024;
-
     /// <summary>Most sequences between a backup's first and last one. Gaps are written too, and no limit of bytes counts them.</summary>
     private const ulong MaxSpan = 1UL << 44;
 
@@ -297,7 +294,7 @@ internal sealed partial class StreamRestores(
         gone = restore.Config.Mirror is null ? gone : gone.Append(new GoneId(last, lastTime, []));
         var firings = (restore.Config.AllowSchedules ? backup.Memory?.Schedules ?? [] : []).ToLookup(static firing => firing.Sequence);
         var standIns = new StandIns();
-        foreach (var messages in Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone)))
+        foreach (var (messages, schedules) in RestoreSteps.Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone), firings))
         {
             if (last - messages[0].Sequence > MaxSpan)
             {
@@ -305,7 +302,6 @@ internal sealed partial class StreamRestores(
             }
 
             StoredMessage[] part = [.. messages.Select(stored.Seal)];
-            NextFiring[] schedules = [.. messages.SelectMany(message => firings[message.Sequence])];
             await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part, schedules));
             restore.HasBegun = true;
         }
@@ -350,40 +346,15 @@ internal sealed partial class StreamRestores(
         {
             // nats-server saves its consumers after the messages, so that they can be ahead by mistake. Those of Bayou are ahead only where they wait there.
             var furthest = backup.Memory is null ? Math.Max(last, Math.Max(1, consumer.Config.StartSequence) - 1) : ulong.MaxValue;
-            var settings = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created)) with
-            {
-                Start = ConsumerStart.Sequence,
-                StartAfter = Math.Min(retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp, furthest),
-                StartDeliveries = consumer.Position.Deliveries,
-                TakesOver = string.Empty,
-                IsVolatile = false,
-            };
+            var after = Math.Min(retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp, furthest);
+            var saved = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created));
+            var settings = saved.ForRestore(after, consumer.Position.Deliveries) with { IsVolatile = false };
             var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
             if (change is not { Outcome: ConsumerOutcome.Done })
             {
                 var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
                 throw new InvalidDataException($"consumer {name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
             }
-        }
-    }
-
-    private static IEnumerable<List<StoredMessage>> Split(IEnumerable<StoredMessage> messages)
-    {
-        var (part, bytes) = (new List<StoredMessage>(), 0);
-        foreach (var message in messages)
-        {
-            part.Add(message);
-            bytes += message.Headers.Length + message.Payload.Length + 64;
-            if (bytes >= TargetBytes)
-            {
-                yield return part;
-                (part, bytes) = ([], 0);
-            }
-        }
-
-        if (part.Count > 0)
-        {
-            yield return part;
         }
     }
 

@@ -12,6 +12,8 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>Endpoints that read or write all that is stored: backups, restores, and the count of messages by their keys.</summary>
 internal sealed class BackupEndpoints(IServiceProvider services)
 {
+    private IBackupAdministration Backups => services.GetRequiredService<IBackupAdministration>();
+
     private IBackupSource Source => services.GetRequiredService<IBackupSource>();
 
     private IRestoreAdministration Restores => services.GetRequiredService<IRestoreAdministration>();
@@ -23,12 +25,12 @@ internal sealed class BackupEndpoints(IServiceProvider services)
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
         responder.MapFile(endpoints, "/bayou/backup", (query, file, cancellation) =>
-            services.GetRequiredService<IBackupAdministration>().WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));
+            Backups.WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));
         MapStep("list", query => Source.ListAsync(ChannelFilter.Parse(query).Pattern));
         MapStep("state", query => Source.CaptureAsync(query.Require("channel"), query.GetUlong("group")));
         MapStep("messages", query => Source.ReadAsync(query.Require("channel"), query.GetUlong("group"), query.GetUlong("first"), query.GetUlong("last")));
         responder.MapAction<BackupSavedRequest>(endpoints, "/bayou/backup/saved", request =>
-            request.TakenAt is not { } time ? AdministrationResponder.Missing("taken_at") : request.DryRun ? NoDryRun() : Restores.NoteBackupAsync(time));
+            request.TakenAt is not { } time ? AdministrationResponder.Missing("taken_at") : request.DryRun ? NoDryRun() : Backups.NoteSavedAsync(time));
         responder.MapAction<RestorePortion>(endpoints, "/bayou/restore", request =>
             request is not { Id: { } id, Base64: { } bytes } ? AdministrationResponder.Missing(request.Id is null ? "id" : "base64")
             : request.DryRun ? NoDryRun()

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -19,6 +20,9 @@ internal sealed class ClientAnswer : HttpResponseFeature, IHttpRequestLifetimeFe
     private readonly CancellationTokenSource _ended = new();
     private readonly Task _running;
 
+    /// <summary>Whether the endpoint has given up halfway.</summary>
+    private bool _isBroken;
+
     public ClientAnswer(RouteEndpoint endpoint, ClientRequest request, IServiceProvider services)
     {
         RequestAborted = _ended.Token;
@@ -27,30 +31,36 @@ internal sealed class ClientAnswer : HttpResponseFeature, IHttpRequestLifetimeFe
         context.Features.Set<IHttpResponseFeature>(this);
         context.Features.Set<IHttpRequestLifetimeFeature>(this);
         context.Features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(_body.Writer.AsStream(leaveOpen: true)));
-        context.Request.QueryString = request.Query;
+        var isAction = endpoint.Metadata.GetRequiredMetadata<EndpointContent>().Kind == EndpointKind.Action;
+        context.Request.QueryString = isAction ? default : new QueryString(request.Text);
         context.Request.ContentType = "application/json";
-        context.Request.Body = new MemoryStream(Encoding.UTF8.GetBytes(request.Body));
+        context.Request.Body = new MemoryStream(Encoding.UTF8.GetBytes(isAction ? request.Text : ""));
         _running = RunAsync(endpoint.RequestDelegate!, context);
     }
+
+    public static AnswerPart Unknown => Failure(StatusCodes.Status404NotFound, "This server has no such page or action. It may be an older version.");
+
+    public static AnswerPart BrokenOff =>
+        Failure(StatusCodes.Status503ServiceUnavailable, "The answer broke off, since a part of the cluster does not answer.");
 
     /// <summary>Always true, so that an endpoint which fails halfway breaks off, and adds no error to the bytes that it has written.</summary>
     public override bool HasStarted => true;
 
     public CancellationToken RequestAborted { get; set; }
 
-    /// <summary>Whether the endpoint has given up halfway.</summary>
-    public bool IsBroken { get; private set; }
+    public static AnswerPart Failure(int status, string reason) =>
+        new(status, AdministrationResponder.Serialize(ActionReport.Failed(reason, [])), IsLast: true);
 
-    public void Abort() => IsBroken = true;
+    public void Abort() => _isBroken = true;
 
     /// <summary>Waits for a full part, or for the end. Throws what the endpoint has thrown.</summary>
-    public async Task<(byte[] Part, bool IsLast)> ReadAsync()
+    public async Task<AnswerPart> ReadAsync()
     {
         var read = await _body.Reader.ReadAtLeastAsync(PartBytes, CancellationToken.None);
         var part = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, PartBytes));
-        var result = (part.ToArray(), read.IsCompleted && part.Length == read.Buffer.Length);
+        var result = new AnswerPart(StatusCode, part.ToArray(), read.IsCompleted && part.Length == read.Buffer.Length);
         _body.Reader.AdvanceTo(part.End);
-        return result;
+        return _isBroken ? BrokenOff : result;
     }
 
     public async ValueTask DisposeAsync()
@@ -75,13 +85,6 @@ internal sealed class ClientAnswer : HttpResponseFeature, IHttpRequestLifetimeFe
         }
     }
 }
-
-/// <summary>A request that came over a NATS connection, and that its user may make.</summary>
-/// <param name="Caller">The user, as the log names it.</param>
-/// <param name="IsAdministrator">Whether the user may know of all accounts.</param>
-/// <param name="Query">The query of a page.</param>
-/// <param name="Body">The JSON of an action.</param>
-internal sealed record ClientRequest(string Caller, bool IsAdministrator, QueryString Query, string Body);
 
 /// <summary>Ends a NATS client's request before it reaches an endpoint.</summary>
 internal sealed class ClientRefusedException(int statusCode, string message) : Exception(message)

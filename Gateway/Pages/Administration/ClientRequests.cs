@@ -4,10 +4,10 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -15,7 +15,7 @@ namespace Bayou.Gateway.Pages.Administration;
 /// Offers the pages and actions under <c>/bayou</c> to NATS clients, so that the client port is enough to operate a cluster. <c>/bayou/streams/purge</c> is
 /// <c>$JS.API.BAYOU.streams.purge</c>; the payload is an action's JSON or a page's query. A long answer comes in parts, each of which names the next.
 /// </summary>
-public sealed partial class ClientRequests
+public sealed class ClientRequests
 {
     public const string Prefix = "$JS.API.BAYOU.";
 
@@ -32,27 +32,37 @@ public sealed partial class ClientRequests
 
     private const int MaxAnswersOfAccount = 128;
 
-    private readonly IServiceProvider _services;
+    private readonly IPages _pages;
     private readonly AccountTable _accounts;
     private readonly ClientRights _rights;
-    private readonly ILogger<ClientRequests> _logger;
-    private readonly Lazy<Dictionary<string, RouteEndpoint>> _endpoints;
+    private readonly TimeProvider _time;
 
-    private ClientRequests(IEndpointRouteBuilder routes)
+    private ClientRequests(IServiceProvider services, IPages pages)
     {
-        _services = routes.ServiceProvider;
-        _accounts = _services.GetRequiredService<AccountTable>();
-        _rights = new ClientRights(_accounts, _services.GetRequiredService<CurrentSettings>());
-        _logger = _services.GetRequiredService<ILogger<ClientRequests>>();
-        _endpoints = new(() => routes.DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>()
-            .Where(static endpoint => endpoint.Metadata.GetMetadata<EndpointContent>() is not null)
-            .ToDictionary(static endpoint => endpoint.RoutePattern.RawText!["/bayou/".Length..].Replace('/', '.'), StringComparer.Ordinal));
+        _pages = pages;
+        _accounts = services.GetRequiredService<AccountTable>();
+        _rights = new ClientRights(_accounts, services.GetRequiredService<CurrentSettings>());
+        _time = services.GetRequiredService<TimeProvider>();
     }
+
+    /// <summary>Adds what a server needs for <see cref="Serve(IEndpointRouteBuilder)"/>, and to answer its gateways.</summary>
+    public static void AddTo(IServiceCollection services) =>
+        services.AddSingleton<LocalPages>().AddSingleton<IPageService>(static provider => provider.GetRequiredService<LocalPages>());
 
     /// <summary>Begins to take requests in every account, for the endpoints that <see cref="AdministrationEndpoints"/> has mapped.</summary>
     public static void Serve(IEndpointRouteBuilder routes)
     {
-        var requests = new ClientRequests(routes);
+        var pages = routes.ServiceProvider.GetRequiredService<LocalPages>();
+        pages.Use(routes);
+        Serve(routes.ServiceProvider, pages);
+    }
+
+    /// <summary>Does the same in a gateway, which checks the rights of its clients and has a server do the rest.</summary>
+    public static void Relay(IServiceProvider services) => Serve(services, ActivatorUtilities.CreateInstance<RemotePages>(services));
+
+    private static void Serve(IServiceProvider services, IPages pages)
+    {
+        var requests = new ClientRequests(services, pages);
 
         // A subscription ends with its account's router.
         requests._accounts.Serve(requests.Subscribe, static _ => { });
@@ -64,9 +74,6 @@ public sealed partial class ClientRequests
 
     private void Subscribe(Account account) =>
         account.Router.Subscribe(Encoding.UTF8.GetBytes(Prefix + ">"), new Subscriber(this, account), scope: InterestScope.Unannounced);
-
-    [LoggerMessage(3501, LogLevel.Error, "The request to {Page} failed")]
-    private partial void LogFailed(Exception exception, string page);
 
     private sealed class Subscriber(ClientRequests owner, Account account) : IInternalSubscriber
     {
@@ -121,9 +128,13 @@ public sealed partial class ClientRequests
 
         private void Begin(IPublisher client, string page, string text, string reply)
         {
-            var endpoint = owner._endpoints.Value.GetValueOrDefault(page)
-                ?? throw new ClientRefusedException(StatusCodes.Status404NotFound, "This server has no such page or action. It may be an older version.");
-            var request = owner._rights.Admit(client, page, endpoint.Metadata.GetRequiredMetadata<EndpointContent>().Kind, text);
+            if (owner._pages.KindOf(page) is not { } kind)
+            {
+                Send(reply, ClientAnswer.Unknown);
+                return;
+            }
+
+            var request = owner._rights.Admit(client, page, kind, text);
             var user = request.IsAdministrator ? null : client.User ?? "";
             lock (_answered)
             {
@@ -132,7 +143,7 @@ public sealed partial class ClientRequests
                     : throw new ClientRefusedException(StatusCodes.Status503ServiceUnavailable, "Too many requests are under way. Try again."));
             }
 
-            _ = Task.Run(() => AnswerAsync(client, user, endpoint, request, reply));
+            _ = Task.Run(() => AnswerAsync(client, user, request, reply));
         }
 
         private void Continue(IPublisher client, string id, string reply)
@@ -143,33 +154,25 @@ public sealed partial class ClientRequests
             }
         }
 
-        private async Task AnswerAsync(IPublisher client, string? user, RouteEndpoint endpoint, ClientRequest request, string reply)
+        private async Task AnswerAsync(IPublisher client, string? user, ClientRequest request, string reply)
         {
             try
             {
-                await using var answer = new ClientAnswer(endpoint, request, owner._services);
-                while (await answer.ReadAsync() is var (part, isLast) && !answer.IsBroken)
+                await foreach (var part in owner._pages.AnswerAsync(request))
                 {
-                    if (isLast)
+                    if (part.IsLast)
                     {
-                        Send(reply, answer.StatusCode, next: null, part);
+                        Send(reply, part);
+                    }
+                    else if (await SendAndWaitAsync(client, reply, part) is { } next)
+                    {
+                        reply = next;
+                    }
+                    else
+                    {
                         return;
                     }
-
-                    if (await SendAndWaitAsync(client, reply, answer.StatusCode, part) is not { } next)
-                    {
-                        return;
-                    }
-
-                    reply = next;
                 }
-
-                Refuse(reply, StatusCodes.Status503ServiceUnavailable, "The answer broke off, since a part of the cluster does not answer.");
-            }
-            catch (Exception exception)
-            {
-                owner.LogFailed(exception, endpoint.RoutePattern.RawText!);
-                Refuse(reply, StatusCodes.Status500InternalServerError, "The request failed. The server's log says why.");
             }
             finally
             {
@@ -181,21 +184,21 @@ public sealed partial class ClientRequests
         }
 
         /// <summary>Sends a part, and returns where the next one goes; null if the client does not ask for it.</summary>
-        private async Task<string?> SendAndWaitAsync(IPublisher client, string reply, int status, byte[] part)
+        private async Task<string?> SendAndWaitAsync(IPublisher client, string reply, AnswerPart part)
         {
             var (id, asked) = (Guid.NewGuid().ToString("N"), new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
             _waiting[id] = (client, asked);
-            Send(reply, status, id, part);
-            await ((Task)asked.Task).WaitAsync(ClientAnswer.LongestPause, owner._services.GetRequiredService<TimeProvider>())
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Send(reply, part, id);
+            await ((Task)asked.Task).WaitAsync(ClientAnswer.LongestPause, owner._time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _waiting.TryRemove(id, out _);
             return asked.TrySetCanceled() ? null : await asked.Task;
         }
 
-        private void Refuse(string reply, int status, string reason) =>
-            Send(reply, status, next: null, AdministrationResponder.Serialize(ActionReport.Failed(reason, [])));
+        private void Refuse(string reply, int status, string reason) => Send(reply, ClientAnswer.Failure(status, reason));
 
-        private void Send(string reply, int status, string? next, byte[] payload) => _publishers.SendWithHeaders(
-            reply, Encoding.ASCII.GetBytes($"NATS/1.0\r\n{StatusHeader}: {status}\r\n{(next is null ? "" : $"{NextHeader}: {next}\r\n")}\r\n"), payload);
+        private void Send(string reply, AnswerPart part, string? next = null) => _publishers.SendWithHeaders(
+            reply,
+            Encoding.ASCII.GetBytes($"NATS/1.0\r\n{StatusHeader}: {part.Status}\r\n{(next is null ? "" : $"{NextHeader}: {next}\r\n")}\r\n"),
+            part.Bytes);
     }
 }

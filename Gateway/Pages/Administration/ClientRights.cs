@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
@@ -65,7 +66,7 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
         // Where all clients share one account, the pages tell them nothing that the monitoring port would not tell without a login.
         if (IsAdministrator(client, details) || (kind == EndpointKind.Page && IsOwner(client, details)))
         {
-            return new ClientRequest(caller, IsAdministrator: true, isAction ? default : new QueryString("?" + text.TrimStart('?')), isAction ? text : "");
+            return new ClientRequest(page, caller, IsAdministrator: true, isAction ? text : "?" + text.TrimStart('?'));
         }
 
         if (!OfUsers.TryGetValue(page, out var needed))
@@ -87,10 +88,9 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
             (values["account"], values["channel"]) = (details.Account, channel);
         }
 
-        return isAction
-            ? new ClientRequest(caller, IsAdministrator: false, default, values.ToJsonString())
-            : new ClientRequest(
-                caller, IsAdministrator: false, QueryString.Create(values.Select(static pair => KeyValuePair.Create(pair.Key, TextOf(pair.Value)))), "");
+        return new ClientRequest(page, caller, IsAdministrator: false, isAction
+            ? values.ToJsonString()
+            : QueryString.Create(values.Select(static pair => KeyValuePair.Create(pair.Key, TextOf(pair.Value)))).Value ?? "");
     }
 
     private static string? TextOf(JsonNode? node) => node is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text : null;

@@ -1,3 +1,4 @@
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Http;
@@ -14,7 +15,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
     /// </summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
-        AdministrationResponder.MapPage(endpoints, "/bayou/cluster", _ => ReadClusterAsync());
+        AdministrationResponder.MapPage(endpoints, "/bayou/cluster", ReadClusterAsync);
         AdministrationResponder.MapPage(endpoints, "/bayou/groups", ReadGroupsAsync);
         responder.MapAction<ActionRequest>(endpoints, "/bayou/cluster/transfer", request => request is { Group: { } group }
             ? administration.TransferAsync(group.ToString(), request.To, request.DryRun)
@@ -29,15 +30,15 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
                 request.NodeId is { } node ? act(node, request.DryRun) : AdministrationResponder.Missing("node_id"));
     }
 
-    private async Task<ClusterReport> ReadClusterAsync()
+    private async Task<ClusterReport> ReadClusterAsync(IQueryCollection query)
     {
-        var cluster = await administration.DescribeAsync();
+        var cluster = await administration.DescribeAsync(withDisks: query.GetBool("disk"));
         return new ClusterReport
         {
             NodeId = cluster.NodeId,
             Formed = cluster.Formed,
             Level = cluster.Level,
-            Silos = cluster.Silos,
+            Servers = cluster.Silos,
             Groups = GroupCounts.Of(cluster.Groups),
             ZoneRisks = ZoneRisk.Of(cluster.Groups),
             Unanswered = cluster.Unanswered,
@@ -47,7 +48,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
     private async Task<GroupsReport> ReadGroupsAsync(IQueryCollection query)
     {
         var filter = GroupFilter.Parse(query);
-        var cluster = await administration.DescribeAsync();
+        var cluster = await administration.DescribeAsync(withDisks: false);
         var groups = cluster.Groups.Where(filter.Matches).ToList();
         var page = groups.Skip(filter.Offset).Take(filter.Limit).ToList();
         return new GroupsReport

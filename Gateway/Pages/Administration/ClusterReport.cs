@@ -14,7 +14,10 @@ internal sealed record ClusterReport : Report
     /// <inheritdoc cref="ClusterSummary.Level"/>
     public required int Level { get; init; }
 
-    public required IReadOnlyList<SiloSummary> Silos { get; init; }
+    public required IReadOnlyList<SiloSummary> Servers { get; init; }
+
+    /// <summary>The servers again, under the name that earlier versions gave them.</summary>
+    public IReadOnlyList<SiloSummary> Silos => Servers;
 
     public required GroupCounts Groups { get; init; }
 

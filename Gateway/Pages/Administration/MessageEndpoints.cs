@@ -42,6 +42,7 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, IC
         return new MessagesReport
         {
             Channel = channel,
+            Stream = query["stream"].ToString() is { Length: > 0 } stream ? stream : null,
             FirstSeq = page.FirstSequence,
             LastSeq = page.LastSequence,
             Count = page.Messages.Count,

@@ -19,6 +19,9 @@ const $ = id => document.getElementById(id);
 const samples = 720;
 
 // With many streams a refresh costs the servers more, and a look at all replicas most.
+// A user of JetStream alone is not told of channels.
+const hasOnlyStreams = () => summary?.jetstream === true && summary.channels === 0;
+const noun = () => hasOnlyStreams() ? "streams" : summary?.streams === 0 ? "channels" : "streams or channels";
 const isLarge = () => summary?.streams + summary?.channels > 500;
 const interval = () => isLarge() ? 5000 : 2000;
 const clusterInterval = 60000;
@@ -57,7 +60,7 @@ function readCluster() {
   const isDue = !isLarge() || view === servers || summary.absent || summary.unavailable > 0 || cluster.wasIll;
   if (isDue || performance.now() - cluster.time > clusterInterval) {
     const next = cluster = { time: performance.now(), answer: read("/bayou/cluster"), wasIll: true };
-    next.answer.then(answer => next.wasIll = troubles(answer).length > 0, () => next.wasIll = true);
+    next.answer.then(answer => next.wasIll = troubles(answer, noun()).length > 0, () => next.wasIll = true);
   }
   return cluster.answer;
 }
@@ -65,9 +68,9 @@ function readCluster() {
 // The line is changed only if it says something new, or a screen reader would read it out again.
 function say(state, failures) {
   const stalled = [[summary?.stalled_consumers, "consumer"], [summary?.stalled_subscriptions, "subscription"]].filter(([count]) => count > 0);
-  const problems = [...new Set([...state ? troubles(state) : [], ...failures])];
+  const problems = [...new Set([...state ? troubles(state, noun()) : [], ...failures])];
   const isWell = problems.length + stalled.length === 0;
-  const well = state?.silos.length > 1 ? `${state.silos.length} servers, all well` : "all well";
+  const well = state?.servers.length > 1 ? `${state.servers.length} servers, all well` : "all well";
   const parts = isWell ? [well] : [...stalled.map(([count, kind]) => Object.assign(document.createElement("a"), {
     href: `#${kind}s`,
     textContent: `${number(count)} ${kind}${count > 1 ? "s are" : " is"} stalled`,
@@ -81,9 +84,11 @@ function say(state, failures) {
 function showTotals() {
   const known = (value, text = number) => value === undefined ? "?" : text(value);
   showFacts($("totals"), [
-    ["Streams", known(summary?.streams)], ["Consumers", known(summary?.consumers)], ["Channels", known(summary?.channels)],
-    ["Subscriptions to channels", known(summary?.subscriptions)], ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)],
+    ["Streams", known(summary?.streams)], ["Consumers", known(summary?.consumers)],
+    ...hasOnlyStreams() ? [] : [["Channels", known(summary?.channels)], ["Subscriptions to channels", known(summary?.subscriptions)]],
+    ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)],
   ]);
+  $("tabs").querySelector('[href="#channels"]').hidden = hasOnlyStreams() && summary.streams > 0;
 }
 
 // Each answer is shown for itself, so that one that fails or is late hides none of the others.
@@ -94,7 +99,7 @@ async function refresh() {
   const attempt = work => work.catch(failure => void failures.push(plain(failure.message)));
   const state = attempt(readCluster());
   await Promise.all([
-    state.then(alarm),
+    state.then(answer => alarm(answer, noun())),
     attempt(read("/bayou/summary")).then(answer => { summary = answer; showTotals(); }),
     $("figures").offsetParent && attempt(read("/page/rates").then(rates => draw($("rate"), rates, samples))),
     view.load?.(state).then(showIt => turn === turns && showIt(), failure => turn === turns && showFailure(failure)),

@@ -173,7 +173,7 @@ internal sealed partial class SiloHost(
     [LoggerMessage(5112, LogLevel.Warning, "Joining the other servers failed, retrying: {Reason}")]
     private partial void LogNotJoined(string reason);
 
-    [LoggerMessage(5113, LogLevel.Debug, "Silo has ended: {Reason}")]
+    [LoggerMessage(5113, LogLevel.Debug, "Orleans has ended: {Reason}")]
     private partial void LogReason(string reason);
 
     /// <summary>One silo, from its start to its end.</summary>

@@ -104,6 +104,18 @@ public sealed class TlsConfigTests(TestCertificates certificates) : IClassFixtur
         Assert.Equal(TimeSpan.FromSeconds(5), options.Cluster.AuthTimeout);
     }
 
+    [Theory]
+    [InlineData("accept", "prefer", "cluster.tls.mode")]
+    [InlineData("accept", "require", "cluster.tls.mode")]
+    [InlineData("prefer", "require", null)]
+    public void ReloadThatEndsCallsInPlain_RestartsTheServer(string before, string now, string? reason)
+    {
+        var plan = ReloadPlan.Of(Options(Routes(before)), Options(Routes(now)));
+        Assert.Equal((null, reason), (plan.Refusal, plan.RestartReason));
+
+        string Routes(string mode) => $"cluster {{ port: 1, tls {{ {Files}, mode: {mode} }} }}";
+    }
+
     [Fact]
     public void CertificatesOfRoutes_AreReadAgain_AndANewBlockRestartsTheServer()
     {

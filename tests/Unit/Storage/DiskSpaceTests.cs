@@ -33,6 +33,17 @@ public sealed class DiskSpaceTests : IDisposable
         Assert.False(volatileDisk.Exists("BALLAST"));
     }
 
+    [Theory]
+    [InlineData(long.MaxValue, 40_000_000)]
+    [InlineData(3_000_000_000, 30_000_000)]
+    [InlineData(1_000_000, 24 << 20)]
+    public void BallastOfALargeDisk_FollowsTheLimitOfTheStore(long limit, long expected)
+    {
+        using var large = new SmallDisk(new MemoryDisk(), 40_000_000_000);
+        _ = new DiskSpace(large, new StorageOptions { LimitBytes = limit }, static _ => { });
+        Assert.Equal(expected, large.LengthOf("BALLAST"));
+    }
+
     [Fact]
     public void FullDisk_IsSeenBeforeItIsFullAndForgottenOnceThereIsRoom()
     {

@@ -12,7 +12,7 @@ internal sealed class FakeAdministration : IClusterAdministration
 
     public List<string> Asked { get; } = [];
 
-    public Task<ClusterSummary> DescribeAsync() => Task.FromResult(Cluster);
+    public Task<ClusterSummary> DescribeAsync(bool withDisks) => Task.FromResult(Cluster);
 
     public Task<AdminResult> TransferAsync(string group, string? to, bool dryRun) => Note($"transfer {group} {to}", dryRun);
 

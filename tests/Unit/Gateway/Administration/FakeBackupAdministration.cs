@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Unit.Gateway.Administration;
 
@@ -18,4 +19,6 @@ internal sealed class FakeBackupAdministration : IBackupAdministration
 
         await target.WriteAsync(Encoding.UTF8.GetBytes($"\"{pattern}\""), cancellation);
     }
+
+    public Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt) => throw new NotSupportedException("No test reports a backup here.");
 }

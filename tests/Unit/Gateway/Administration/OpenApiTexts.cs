@@ -30,7 +30,7 @@ internal static class OpenApiTexts
 
     public static IReadOnlyDictionary<string, EndpointText> Endpoints { get; } = new Dictionary<string, EndpointText>(StringComparer.Ordinal)
     {
-        ["/bayou/cluster"] = new("The nodes of the cluster"),
+        ["/bayou/cluster"] = new("The servers of the cluster", new QueryParameter("disk", "Measure the files of each server.", Type: typeof(bool))),
         ["/bayou/groups"] = new(
             "The groups and their replicas",
             new("state", Values: "damaged in_one_zone moving no_leader no_quorum stopped under_replicated"),

@@ -24,6 +24,13 @@ public sealed class ZonesTests
     public void AZoneWithHalfOfTheReplicas_IsFatal(string layout, string expected) =>
         Assert.Equal(expected, string.Join(' ', ZonesOf(layout).FindFatal([.. SilosOf(layout).Select(static silo => new ReplicaId(silo).Value)])));
 
+    [Theory]
+    [InlineData("-ab", 2)]
+    [InlineData("-abc", 3)]
+    [InlineData("-", 1)]
+    public void ServerWithoutAZone_BlocksNoPlacement(string layout, int replicas) =>
+        Assert.True(ZonesOf(layout).AreApart(new SiloLoads().Choose(SilosOf(layout), replicas, absent: [], ZonesOf(layout))));
+
     [Fact]
     public void Balance_MovesAReplicaOutOfASharedZoneEvenToAFullerServer()
     {

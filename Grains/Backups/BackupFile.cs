@@ -1,0 +1,65 @@
+using System.Security.Cryptography;
+using System.Text;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
+using Google.Protobuf;
+
+namespace Bayou.Grains.Backups;
+
+/// <summary>Makes a backup in one file look like a generation, whose pieces are the parts of the file. They can then be read in any order.</summary>
+public static class BackupFile
+{
+    /// <summary>Reads and checks the whole file, which has to stay open while the result is used.</summary>
+    /// <exception cref="IOException">It is damaged, or lacks what a running cluster needs.</exception>
+    public static SavedGeneration Open(Stream file, string name)
+    {
+        var reader = new BackupReader(file);
+        var (content, offsets) = (new Generation { Head = reader.Head }, new Dictionary<ByteString, long>());
+        while (reader.Read() is (not BackupPart.End and var part, var body))
+        {
+            switch (part, content.Channels.LastOrDefault())
+            {
+                case (BackupPart.Stream or BackupPart.Channel, null or { StatePiece: not null }):
+                    content.Channels.Add(part == BackupPart.Stream ? ReadStream(body) : ReadChannel(Encoding.UTF8.GetString(body)));
+                    break;
+                case (BackupPart.Messages, { StatePiece: null } channel):
+                    channel.Pieces.Add(Note(body));
+                    break;
+                case (BackupPart.State, { StatePiece: null } channel):
+                    channel.StatePiece = Note(body);
+                    break;
+                default:
+                    throw new IOException($"The backup has a part in the wrong place: {part}.");
+            }
+        }
+
+        return new SavedGeneration(ReadAsync, name, content);
+
+        Piece Note(byte[] bytes)
+        {
+            var piece = new Piece { Hash = ByteString.CopyFrom(SHA256.HashData(bytes)), Bytes = (uint)bytes.Length };
+            offsets[piece.Hash] = reader.Summary.Bytes - bytes.Length;
+            return piece;
+        }
+
+        async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
+        {
+            var bytes = new byte[piece.Bytes];
+            file.Position = offsets[piece.Hash];
+            await file.ReadExactlyAsync(bytes);
+            return piece.Hash.Span.SequenceEqual(SHA256.HashData(bytes)) ? bytes : throw new IOException($"{name} has changed while it was read.");
+        }
+    }
+
+    private static SavedChannel ReadStream(byte[] body)
+    {
+        var creation = CreateChannel.Parser.ParseFrom(body);
+        return new SavedChannel { Name = creation.Name, Stream = creation.Stream.Name, Creation = ByteString.CopyFrom(body) };
+    }
+
+    private static SavedChannel ReadChannel(string name) => StreamChannels.IsStream(name)
+        ? throw new IOException(
+            $"An older version made the backup, and left out the settings of stream {StreamChannels.StreamOf(name)}. "
+            + "Restore it into a new store, without --server, and back that up.")
+        : new SavedChannel { Name = name, Stream = StreamChannels.Of(name) };
+}
