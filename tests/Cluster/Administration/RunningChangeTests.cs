@@ -7,10 +7,13 @@ using Xunit;
 
 namespace Bayou.ClusterTests.Administration;
 
-/// <summary>Zones, TLS, keys and backups come to a cluster while a client publishes, and a server is killed halfway.</summary>
+/// <summary>Zones, TLS, keys and backups come to a cluster while a client publishes, and a server is killed halfway. A gateway takes part.</summary>
 [Trait("Stage", "long")]
 public sealed class RunningChangeTests(TestCertificates certificates) : IClassFixture<TestCertificates>
 {
+    /// <summary>Words that mean nothing to a user of streams and servers.</summary>
+    private const string InnerWords = @"(?im)^.*\[(INF|WRN|ERR)\].*(\*COUNT|\*BIG|channel|silo).*$";
+
     [Fact]
     public async Task Tls_and_a_password_are_added_and_the_password_is_changed()
     {
@@ -18,7 +21,17 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
         await using var cluster = await StartAsync(directory);
         await using var writer = await CountingWriter.StartAsync(cluster);
         await RestartEachAsync(cluster, writer, node => Secure(node, "accept", "first", other: ""));
-        await RestartEachAsync(cluster, writer, node => Secure(node, "prefer", "first", other: ""));
+        foreach (var node in cluster.Nodes)
+        {
+            // This reload restarts the server in place.
+            cluster.Configure(node, settings => Secure(settings, "prefer", "first", other: ""));
+            var ready = node.Process.WaitForNewLogAsync("] Server is ready");
+            node.Process.Reload();
+            await ready;
+            await node.Process.WaitUntilHealthyAsync();
+            await writer.ProgressAsync();
+        }
+
         foreach (var (password, other) in (IEnumerable<(string, string?)>)[("first", null), ("first", "second"), ("second", "first"), ("second", null)])
         {
             foreach (var node in cluster.Nodes)
@@ -28,12 +41,15 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
                 node.Process.Reload();
                 await reloaded;
                 await writer.ProgressAsync();
+                await UseGatewayAsync(cluster);
             }
         }
 
-        await cluster.Nodes[0].KillAsync();
+        await cluster["a"].KillAsync();
         await cluster.RestoreAsync();
+        await UseGatewayAsync(cluster);
         await writer.FinishAsync(cluster);
+        Assert.DoesNotMatch(InnerWords, cluster.Logs);
     }
 
     [Fact]
@@ -58,10 +74,12 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
 
         await RestartEachAsync(cluster, writer, static node => node with { MoreJetStream = "key: second" });
         await writer.FinishAsync(cluster);
-        var usage = await cluster.Nodes[0].Process.GetPageAsync("/bayou/keys");
+        var usage = await cluster["a"].Process.GetPageAsync("/bayou/keys");
         long[] counts = [.. ((string[])["current", "former", "plain"]).Select(name => usage.GetProperty("streams")[0].GetProperty(name).GetInt64())];
         Assert.Equal(("in_force", writer.Acknowledged), (usage.GetProperty("state").GetString(), (int)counts.Sum()));
         Assert.DoesNotContain(0, counts);
+        Assert.Matches(
+            "A former key and the files still open.*\nNo stored message is encrypted again", await cluster["a"].Process.AdministerAsync("cluster keys"));
 
         // A backup has the former key with it, and a restore into the running cluster puts everything under the present one.
         var (bayou, place) = (cluster.Nodes[1].Process, directory.File("backups"));
@@ -78,13 +96,14 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
         await bayou.AdministerAsync($"restore --from {place}");
         Assert.Matches($@"\(all\) +{writer.Acknowledged} +0 +0", await bayou.AdministerAsync("cluster keys"));
         await CountingWriter.RequireAsync(cluster.Nodes[2], writer.Acknowledged);
+        Assert.DoesNotMatch(InnerWords, cluster.Logs);
     }
 
     [Fact]
     public async Task Backups_go_on_without_a_server_and_a_stream_is_restored_beside_the_load()
     {
         using var directory = new TemporaryDirectory();
-        await using var cluster = await StartAsync(directory);
+        await using var cluster = await ServerCluster.StartAsync(directory.Path, static node => node with { HasNatsFile = true });
         await using var writer = await CountingWriter.StartAsync(cluster);
         await using var nats = await ServerCluster.ConnectAsync(cluster.Nodes[1]);
         await nats.AskJetStreamAsync("STREAM.CREATE.BIG", """{"name":"BIG","num_replicas":3}""");
@@ -114,6 +133,7 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
         await nats.AskJetStreamAsync($"STREAM.DELETE.{CountingWriter.Stream}");
         await Programs.RunAsync([ServerProgram.Path, "restore", "--from", place, "--skip-existing", "-s", servers]);
         await CountingWriter.RequireAsync(cluster.Nodes[0], saved);
+        Assert.DoesNotMatch(InnerWords, cluster.Logs);
     }
 
     [Fact]
@@ -153,8 +173,26 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
         async Task<int> CountAtRiskAsync() => (await bayou.GetPageAsync("/bayou/groups?state=in_one_zone")).GetProperty("total").GetInt32();
     }
 
-    private static Task<ServerCluster> StartAsync(TemporaryDirectory directory) =>
-        ServerCluster.StartAsync(directory.Path, static node => node with { HasNatsFile = true });
+    private static Task<ServerCluster> StartAsync(TemporaryDirectory directory) => ServerCluster.StartAsync(
+        directory.Path,
+        [.. ((string[])["g", "a", "b", "c"]).Select(static name => new NodeSettings { Name = name, HasNatsFile = true, IsGateway = name == "g" })]);
+
+    /// <summary>Administers through the gateway, and stores a message through it that each server must be able to read.</summary>
+    private static async Task UseGatewayAsync(ServerCluster cluster)
+    {
+        await using var nats = await ServerCluster.ConnectAsync(cluster["g"]);
+        await nats.AskJetStreamAsync("STREAM.CREATE.GATE", """{"name":"GATE","num_replicas":3}""");
+        await nats.RequestAsync("GATE", "through"u8.ToArray());
+        foreach (var node in cluster.Nodes)
+        {
+            await using var reader = await ServerCluster.ConnectAsync(node);
+            var stored = await reader.AskJetStreamAsync("STREAM.MSG.GET.GATE", """{"seq":1}""");
+            Assert.Equal("through"u8.ToArray(), stored.GetProperty("message").GetProperty("data").GetBytesFromBase64());
+        }
+
+        var deleted = await nats.RequestAsync("$JS.API.BAYOU.streams.delete", """{"stream":"GATE"}"""u8.ToArray());
+        Assert.True(deleted.Headers.Contains("Bayou-Status: 200", StringComparison.Ordinal), deleted.Text);
+    }
 
     /// <summary>Gives one server after the other new settings. The second is killed instead of stopped.</summary>
     private static async Task RestartEachAsync(ServerCluster cluster, CountingWriter writer, Func<NodeSettings, NodeSettings> change, Func<Task>? check = null)
@@ -166,6 +204,7 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
             await node.StartAsync();
             await node.Process.WaitUntilHealthyAsync();
             await writer.ProgressAsync();
+            await (cluster.Nodes[0].Name == "g" ? UseGatewayAsync(cluster) : Task.CompletedTask);
             await (check?.Invoke() ?? Task.CompletedTask);
         }
     }

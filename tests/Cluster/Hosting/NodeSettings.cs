@@ -28,6 +28,9 @@ public sealed record NodeSettings
     /// <summary>Whether it has the file of nats-server: <c>jetstream</c> and routes, and no <c>streaming</c>.</summary>
     public bool HasNatsFile { get; init; }
 
+    /// <summary>Whether it is a gateway in front of the others, which do not name it. Needs <see cref="HasNatsFile"/>.</summary>
+    public bool IsGateway { get; init; }
+
     public IPAddress Address { get; init; } = IPAddress.Loopback;
 
     public int ClientPort { get; init; } = FreePort.Find();
@@ -73,11 +76,12 @@ public sealed record NodeSettings
     /// <summary>The configuration file of this node among others.</summary>
     public string ConfigurationFor(IEnumerable<NodeSettings> nodes)
     {
-        NodeSettings[] others = [.. nodes.Where(node => node != this)];
+        NodeSettings[] others = [.. nodes.Where(node => node != this && !node.IsGateway)];
         var common = $$"""
             listen: {{Address}}:{{ClientPort}}
             http: 127.0.0.1:{{MonitoringPort}}
             {{More}}
+            {{(IsGateway ? "bayou { role: gateway }" : "")}}
             cluster {
               listen: {{Address}}:{{RoutePort}}
               routes: [ {{string.Concat(others.Select(static node => $"\"{node.Route}\", "))}}]

@@ -52,20 +52,11 @@ public sealed class ServerCluster : IAsyncDisposable
     }
 
     /// <summary>Prepares three nodes and starts them.</summary>
-    public static async Task<ServerCluster> StartAsync(string directory, Func<NodeSettings, NodeSettings>? change = null)
-    {
-        var cluster = PrepareThree(directory, change);
-        try
-        {
-            await cluster.RestoreAsync();
-            return cluster;
-        }
-        catch (Exception)
-        {
-            await cluster.DisposeAsync();
-            throw;
-        }
-    }
+    public static Task<ServerCluster> StartAsync(string directory, Func<NodeSettings, NodeSettings>? change = null) =>
+        StartAsync(PrepareThree(directory, change));
+
+    /// <summary>Prepares these nodes and starts them.</summary>
+    public static Task<ServerCluster> StartAsync(string directory, IReadOnlyList<NodeSettings> nodes) => StartAsync(Prepare(directory, nodes));
 
     /// <summary>Writes the file of one node as it is to be once all nodes have a change.</summary>
     public void Configure(ClusterNode node, Func<NodeSettings, NodeSettings> change)
@@ -136,11 +127,25 @@ public sealed class ServerCluster : IAsyncDisposable
         }
     }
 
+    private static async Task<ServerCluster> StartAsync(ServerCluster cluster)
+    {
+        try
+        {
+            await cluster.RestoreAsync();
+            return cluster;
+        }
+        catch (Exception)
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
     /// <summary>The channels with the time in the log's own form, which sorts as text; the nodes share one clock.</summary>
     private static IEnumerable<(string Channel, string Since)> LedSince(ClusterNode node)
     {
         const string leads = "Leads channel ";
-        foreach (var line in node.Log.Split('\n'))
+        foreach (var line in node.Log.Replace("Leads stream ", leads + "*", StringComparison.Ordinal).Split('\n'))
         {
             var at = line.IndexOf(leads, StringComparison.Ordinal);
             if (at >= 0)

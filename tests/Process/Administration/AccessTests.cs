@@ -62,6 +62,10 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
         await AskAsync(reader, "messages.resend", """{"stream":"ORDERS","sequences":[1]}""", 403);
         Assert.Contains("EAST/ORDERS", await AskAsync(admin, "streams", "", 200), StringComparison.Ordinal);
 
+        Assert.DoesNotContain("\"disk\"", await AskAsync(admin, "cluster", "", 200), StringComparison.Ordinal);
+        Assert.Matches("(?s)\"servers\".*\"ballast\".*\"silos\"", await AskAsync(admin, "cluster", "disk=1", 200));
+        Assert.Contains("\"stream\": \"EAST/ORDERS\"", await AskAsync(east, "messages", "stream=ORDERS", 200), StringComparison.Ordinal);
+
         Assert.Contains("messages: 1,", await RunAsync("admin", "backup", directory.File("backup")), StringComparison.Ordinal);
         Assert.Contains("loses 1 message", await RunAsync("east", "stream", "purge", "ORDERS"), StringComparison.Ordinal);
         await server.WaitForLogAsync("User \"east\" of account EAST at 127.0.0.1 ran streams/purge: Stream EAST/ORDERS loses 1 message.");
@@ -113,6 +117,61 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
             using var answer = await http.SendAsync(request, Cancellation);
             return answer.StatusCode;
         }
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Commands_log_in_by_the_variables_and_contexts_of_the_nats_command()
+    {
+        using var directory = new TemporaryDirectory();
+        using var key = new TestUserKey();
+        await using var server = await StartAsync(directory, $$"""
+            authorization { users: [ { user: ann, password: secret }, { nkey: {{key.Public}} } ] }
+            tls {
+              cert_file: '{{certificates.CertificateFile("server")}}', key_file: '{{certificates.KeyFile("server")}}'
+              ca_file: '{{certificates.CaFile}}', verify: true
+            }
+            """);
+        var (url, seed) = ($"tls://127.0.0.1:{server.Port}", directory.File("seed"));
+        var (ca, cert) = (certificates.CaFile, certificates.CertificateFile("client"));
+        string[] tls = [$"NATS_URL={url}", $"NATS_CA={ca}", $"NATS_CERT={cert}", $"NATS_KEY={certificates.KeyFile("client")}"];
+        await File.WriteAllTextAsync(seed, key.Seed, Cancellation);
+        var contexts = Directory.CreateDirectory(directory.File("nats/context")).FullName;
+        var context = new { url, user = "ann", password = "secret", ca, cert, key = certificates.KeyFile("client"), token = "", creds = "" };
+        await File.WriteAllTextAsync(Path.Combine(contexts, "work.json"), JsonSerializer.Serialize(context), Cancellation);
+
+        Assert.Equal(0, await ListAsync(directory, [.. tls, "NATS_USER=ann", "NATS_PASSWORD=secret"]));
+        Assert.Equal(1, await ListAsync(directory, [.. tls, "NATS_USER=ann", "NATS_PASSWORD=wrong"]));
+        Assert.Equal(0, await ListAsync(directory, [.. tls, $"NATS_NKEY={seed}"]));
+        Assert.Equal(3, await ListAsync(directory, [.. tls[..2], $"NATS_NKEY={seed}"]));
+        Assert.Equal(0, await ListAsync(directory, ["NATS_CONTEXT=work"]));
+        Assert.Equal(0, await ListAsync(directory, [], "--context", "work"));
+        await File.WriteAllTextAsync(directory.File("nats/context.txt"), "work", Cancellation);
+        Assert.Equal(0, await ListAsync(directory, []));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Commands_log_in_with_a_file_of_credentials()
+    {
+        using var directory = new TemporaryDirectory();
+        using var system = new TestOperator();
+        await using var server = await StartAsync(directory, system.Configuration);
+        var (url, file) = ($"nats://127.0.0.1:{server.Port}", directory.File("user.creds"));
+        await File.WriteAllTextAsync(file, system.CreateCredentials(), Cancellation);
+
+        Assert.Equal(1, await ListAsync(directory, [], "-s", url));
+        Assert.Equal(0, await ListAsync(directory, [], "-s", url, "--creds", file));
+        Assert.Equal(0, await ListAsync(directory, [$"NATS_URL={url}", $"NATS_CREDS={file}"]));
+    }
+
+    /// <summary>Runs <c>bayou client list</c> with the contexts in the directory, and returns its exit code.</summary>
+    private static async Task<int> ListAsync(TemporaryDirectory directory, string[] variables, params string[] options)
+    {
+        var (exitCode, output) = await Programs.TryAsync(
+            ["env", $"XDG_CONFIG_HOME={directory.Path}", .. variables, ServerProgram.Path, "client", "list", .. options]);
+        TestContext.Current.TestOutputHelper?.WriteLine(output);
+        return exitCode;
     }
 
     private static async Task<ServerProcess> StartAsync(TemporaryDirectory directory, string configuration)

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
+using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -46,9 +47,47 @@ public sealed class GenerationTests
         Assert.Equal(200, await CountAsync(nats));
 
         Assert.Contains("Name another place", await server.AdministerAsync($"backup --to {place} --stream S --keep 1", 1), StringComparison.Ordinal);
+        Assert.Equal(2, Directory.GetFiles(Path.Combine(place, "generations")).Length);
         await nats.AskJetStreamAsync("STREAM.PURGE.S");
         Assert.Contains("generations removed: 2", await server.AdministerAsync($"backup --to {place} --keep 1"), StringComparison.Ordinal);
         Assert.False(File.Exists(piece));
+    }
+
+    [Fact]
+    public async Task File_is_restored_into_a_running_server_and_a_broken_restore_spares_a_later_stream()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await using var server = await StartAsync(directory);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+
+        // Without messages a file has the order that a running server takes. Without its last byte, it leaves the stream unfinished.
+        var empty = (await nats.RequestAsync("$JS.API.BAYOU.backup", [])).Payload;
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        Assert.Contains("waits for more", await SendAsync(0, empty[..^1]), StringComparison.Ordinal);
+        Assert.Contains("A portion of the backup is missing", await SendAsync(1, empty[^1..]), StringComparison.Ordinal);
+        Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
+
+        Assert.Contains("waits for more", await SendAsync(0, empty[..^1]), StringComparison.Ordinal);
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await PublishAsync(nats, 30);
+        Assert.Contains("was deleted while it was restored", await SendAsync(empty.Length - 1, empty[^1..]), StringComparison.Ordinal);
+        Assert.Equal(30, await CountAsync(nats));
+
+        await nats.AskJetStreamAsync("STREAM.CREATE.KEPT", """{"name":"KEPT"}""");
+        await server.AdministerAsync($"backup {file}");
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        var bytes = await File.ReadAllBytesAsync(file, Cancellation);
+        await File.WriteAllBytesAsync(file, bytes[..^1], Cancellation);
+        Assert.Contains("is not complete", await server.AdministerAsync($"restore --from {file} --stream S", exitCode: 1), StringComparison.Ordinal);
+        await File.WriteAllBytesAsync(file, bytes, Cancellation);
+        await server.AdministerAsync($"restore --from {file} --skip-existing");
+        Assert.Equal(30, await CountAsync(nats));
+
+        async Task<string> SendAsync(int offset, byte[] base64) =>
+            (await nats.RequestAsync("$JS.API.BAYOU.restore", JsonSerializer.SerializeToUtf8Bytes(new { id = "one", offset, base64 }))).Text;
     }
 
     [Fact]

@@ -35,6 +35,8 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
         Assert.Equal(1, Change("bayou_gateway_connections_accepted_total"));
         Assert.Equal(1, Change("bayou_gateway_publishes_refused_total"));
         Assert.Equal(1, Change("bayou_streaming_clients"));
+        Assert.Equal(1, Change("bayou_streaming_streams"));
+        Assert.Equal(1, Change("bayou_streaming_streams_led"));
         Assert.Equal(1, Change("bayou_streaming_channels"));
         Assert.Equal(1, Change("bayou_streaming_channels_led"));
         Assert.Equal(10, Change("bayou_streaming_messages"));
