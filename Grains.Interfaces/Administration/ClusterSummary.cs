@@ -137,7 +137,7 @@ public sealed record SiloSummary
     /// <summary>The tag that names the server's zone; null if it has none.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>The space that the server's store takes; null if that was not asked for, or it did not answer, or has no files.</summary>
+    /// <summary>The space that the server's store takes; null if it did not answer, or has no files.</summary>
     public DiskUsage? Disk { get; init; }
 
     /// <summary>Whether the silo leads the metadata group.</summary>

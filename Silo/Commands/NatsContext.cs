@@ -94,7 +94,7 @@ internal sealed record NatsContext
         {
             return KeyPair.FromSeed(seed ?? throw new IOException($"{file} has no line with the seed of a user, which begins with SU."));
         }
-        catch (Exception exception) when (exception is NKeysException or ArgumentException)
+        catch (Exception exception) when (exception is NKeysException or ArgumentException or IndexOutOfRangeException)
         {
             throw new IOException($"The seed in {file} is damaged.", exception);
         }

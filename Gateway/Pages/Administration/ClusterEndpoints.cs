@@ -39,6 +39,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
             Formed = cluster.Formed,
             Level = cluster.Level,
             Servers = cluster.Silos,
+            Silos = cluster.Silos,
             Groups = GroupCounts.Of(cluster.Groups),
             ZoneRisks = ZoneRisk.Of(cluster.Groups),
             Unanswered = cluster.Unanswered,

@@ -16,8 +16,8 @@ internal sealed record ClusterReport : Report
 
     public required IReadOnlyList<SiloSummary> Servers { get; init; }
 
-    /// <summary>The servers again, under the name that earlier versions gave them.</summary>
-    public IReadOnlyList<SiloSummary> Silos => Servers;
+    // The servers again, for the programs of earlier versions.
+    public required IReadOnlyList<SiloSummary> Silos { get; init; }
 
     public required GroupCounts Groups { get; init; }
 

@@ -62,7 +62,6 @@ internal sealed record MessagesReport : Report
 {
     public required string Channel { get; init; }
 
-    /// <summary>The stream, if the request has named one.</summary>
     public string? Stream { get; init; }
 
     /// <summary>Sequence of the oldest message in the channel; the last sequence plus one if the channel is empty.</summary>

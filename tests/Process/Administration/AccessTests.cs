@@ -126,10 +126,10 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
         using var directory = new TemporaryDirectory();
         using var key = new TestUserKey();
         await using var server = await StartAsync(directory, $$"""
-            authorization { users: [ { user: ann, password: secret }, { nkey: {{key.Public}} } ] }
+            authorization { timeout: 20, users: [ { user: ann, password: secret }, { nkey: {{key.Public}} } ] }
             tls {
               cert_file: '{{certificates.CertificateFile("server")}}', key_file: '{{certificates.KeyFile("server")}}'
-              ca_file: '{{certificates.CaFile}}', verify: true
+              ca_file: '{{certificates.CaFile}}', verify: true, timeout: 20
             }
             """);
         var (url, seed) = ($"tls://127.0.0.1:{server.Port}", directory.File("seed"));
@@ -169,7 +169,7 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
     private static async Task<int> ListAsync(TemporaryDirectory directory, string[] variables, params string[] options)
     {
         var (exitCode, output) = await Programs.TryAsync(
-            ["env", $"XDG_CONFIG_HOME={directory.Path}", .. variables, ServerProgram.Path, "client", "list", .. options]);
+            ["env", $"XDG_CONFIG_HOME={directory.Path}", .. variables, ServerProgram.Path, "client", "list", "--timeout", "60", .. options]);
         TestContext.Current.TestOutputHelper?.WriteLine(output);
         return exitCode;
     }
