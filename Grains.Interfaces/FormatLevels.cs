@@ -54,6 +54,9 @@ public static class FormatLevels
     /// <summary>An encryption key that was added to a running cluster, or has replaced another.</summary>
     public const int KeyChanges = 4;
 
+    /// <summary>The lists of other clusters' streams; streams that come from another cluster, or go there.</summary>
+    public const int SuperClusters = 4;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -56,7 +56,10 @@ public static class GrainServices
             provider.GetRequiredService<TimeProvider>(),
 
             // Operators filter by the category that earlier versions had.
-            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Bayou.Grains.Channels.StorageRooms")));
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Bayou.Grains.Channels.StorageRooms"))
+        {
+            Remote = provider.GetService<IRemoteStreams>,
+        });
         services.AddSingleton(provider => new ReplicaHost(
             provider.GetRequiredService<ISiloStore>(),
             options,

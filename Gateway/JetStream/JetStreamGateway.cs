@@ -7,6 +7,8 @@ using Bayou.Gateway.JetStream.Monitoring;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.JetStream.SuperClusters;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
@@ -38,6 +40,7 @@ public sealed class JetStreamGateway : IDisposable
     private readonly bool _hasStandbys;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stopping = new();
     private long _roomBytes;
 
     /// <summary>Whether the server's cluster is formed by routes, so that the server is unhealthy without the cluster.</summary>
@@ -47,7 +50,7 @@ public sealed class JetStreamGateway : IDisposable
     internal JetStreamGateway(
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
         StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
-        CurrentSettings settings, IServerReplicas? replicas)
+        CurrentSettings settings, IServerReplicas? replicas, SuperClusterMesh? mesh = null)
     {
         var encryption = Encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
         var stored = new StoredMessages(encryption, logger);
@@ -55,10 +58,14 @@ public sealed class JetStreamGateway : IDisposable
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
+        SuperCluster = mesh is null || _hasStandbys
+            ? null
+            : new SuperCluster(mesh, accounts, grains, backlog, () => service.IsServing && Ready.IsCompleted, settings, options.JetStream.Domain, time, logger);
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger)
         {
             ExpectAcks = stream => Find(stream.Account).ExpectAcks(stream.Name),
             Senders = service.Senders,
+            SuperCluster = SuperCluster,
         };
         _open = account => new JetStreamApi(
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
@@ -67,9 +74,10 @@ public sealed class JetStreamGateway : IDisposable
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, settings, streaming, counts, identity, time);
         Administration = new StreamAdministration(accounts, Find, time);
-        RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time);
+        RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time) { SuperCluster = SuperCluster };
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
+        mesh?.Receiver = SuperCluster is null ? null : new HomeService(SuperCluster, _catalog, accounts, Find, replicas, logger);
 
         StreamPublisher Listen(StreamSettings stream)
         {
@@ -96,6 +104,11 @@ public sealed class JetStreamGateway : IDisposable
     /// <summary>Completes when the cluster's streams are known here, so that messages to their subjects are stored.</summary>
     public Task Ready => _catalog.Known;
 
+    /// <summary>The streams of all clusters of the super-cluster; null for a cluster by itself.</summary>
+    public DirectoryView? Directory => SuperCluster?.Directory.View;
+
+    internal SuperCluster? SuperCluster { get; }
+
     internal JetStreamPage Page { get; }
 
     /// <summary>The parts of messages that the store hides.</summary>
@@ -109,7 +122,11 @@ public sealed class JetStreamGateway : IDisposable
     {
         _advisories?.Dispose();
         _catalog.Dispose();
+        _stopping.Cancel();
     }
+
+    /// <summary>Whether another cluster shares this one's JetStream, and is in reach.</summary>
+    public bool Reaches(string cluster) => SuperCluster?.Calls.Reaches(cluster) == true;
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
     /// <param name="hasCluster">
@@ -144,17 +161,25 @@ public sealed class JetStreamGateway : IDisposable
             _openClusterRequests().Offer(_service, _accounts.System.Router, scope);
         }
 
-        _following = _catalog.FollowAsync();
+        _following = SuperCluster is { } cluster ? Task.WhenAll(cluster.FollowAsync(_stopping.Token), FollowLaterAsync(cluster)) : _catalog.FollowAsync();
         _begun.SetResult();
     }
 
     /// <summary>Stops following the cluster's streams.</summary>
     public async Task StopAsync()
     {
+        await _stopping.CancelAsync();
         _catalog.Dispose();
         await _following;
     }
 
     /// <summary>The API of an account, also for MQTT, which keeps its state in streams.</summary>
     internal JetStreamApi Find(string account) => _apis.GetOrAdd(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account), _open);
+
+    /// <summary>The catalog lets clients in, whose publishes to the streams of other clusters would be lost before the stored lists are known.</summary>
+    private async Task FollowLaterAsync(SuperCluster cluster)
+    {
+        await cluster.Loaded.WaitAsync(StartWait, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_stopping.IsCancellationRequested ? Task.CompletedTask : _catalog.FollowAsync());
+    }
 }

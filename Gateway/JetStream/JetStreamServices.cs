@@ -3,6 +3,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Forwarding;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Gateway.Transports.Sockets;
@@ -37,7 +38,8 @@ public static class JetStreamServices
             provider.GetRequiredService<ILogger<JetStreamGateway>>(),
             provider.GetService<PayloadCipher>(),
             provider.GetRequiredService<CurrentSettings>(),
-            provider.GetService<IServerReplicas>()))
+            provider.GetService<IServerReplicas>(),
+            provider.GetService<SuperClusterMesh>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().RemoteStreams)

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.Stan.Wire;
@@ -34,9 +35,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly Partition? _partition;
     private readonly AckPrefix? _acks;
 
-    /// <summary>The prefix for clients beyond a leaf connection, where other clients have none; else null.</summary>
+    /// <summary>The prefix for clients beyond a leaf connection or in another cluster, where other clients have none; else null.</summary>
     private readonly AckPrefix? _leafAcks;
 
+    private readonly OtherClusters? _otherClusters;
     private readonly AckCollectors _ackCollectors;
 
     /// <summary>A reply or no-responders comes at once; only a very old NATS server stays silent instead.</summary>
@@ -70,7 +72,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         TimeProvider time,
         ILogger<StanGateway> logger,
         Partition? partition = null,
-        PayloadCipher? cipher = null)
+        PayloadCipher? cipher = null, SuperClusterMesh? mesh = null)
     {
         _partition = partition;
         _accounts = accounts;
@@ -79,7 +81,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         // The active server of a group that shares a directory serves the clients of the whole group.
         var servesOthers = options.FaultToleranceGroup.Length > 0;
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? new AckPrefix("bayou." + options.ClusterId) : null);
-        _leafAcks = _acks is null && _router.HasLeaves ? new AckPrefix("bayou." + options.ClusterId) : null;
+
+        // The subscriptions of partitions and of servers with standbys are those of the whole cluster, which other clusters hear of anyway.
+        _otherClusters = mesh is not null && _acks is null ? new OtherClusters(mesh, options.ClusterId) : null;
+        _leafAcks = _acks is null && (_router.HasLeaves || mesh is not null) ? new AckPrefix("bayou." + options.ClusterId) : null;
         _cipher = cipher;
         _takesWildcards = options.WildcardSubscriptions;
         _service = service;
@@ -256,12 +261,12 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         {
             // Stays subscribed while the cluster is out of reach. Clients wait only for a pub ack: a no-responders status tells them nothing, an error in the
             // ack does. Also, a channel may have a majority where the cluster has none.
-            _service.Keep(_subjects.PublishPrefix + ".>", publishes, router: account.Router);
+            Keep(account, _subjects.PublishPrefix + ".>", publishes);
         }
 
         if ((_acks ?? _leafAcks) is { } acks)
         {
-            _service.Keep(acks.Subject, new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: acks.Length), router: account.Router);
+            Keep(account, acks.Subject, new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: acks.Length));
         }
 
         if (_acks is null)
@@ -273,7 +278,16 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
         // Pings are answered even without the cluster, unless the session is known to have ended: an error would end the client for good, and so would too many
         // unanswered pings.
-        _service.Keep(_subjects.Pings, Requests(account, session.PingAsync, refusal: null), router: account.Router);
+        Keep(account, _subjects.Pings, Requests(account, session.PingAsync, refusal: null));
+    }
+
+    private void Keep(StanAccount account, string subject, IInternalSubscriber subscriber)
+    {
+        _service.Keep(subject, subscriber, router: account.Router);
+        if (_otherClusters is { } others)
+        {
+            _service.Keep(subject, others.Guard(subscriber, replies: null), scope: InterestScope.LinesAlone, router: account.Router);
+        }
     }
 
     private void Offer(StanAccount account)
@@ -289,8 +303,16 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         Add(_subjects.SubscriptionClose, subscription.CloseAsync, RefuseSubscription, afterPublishes: true);
         Add(_subjects.Discover, session.ConnectAsync, static error => new ConnectResponse { Error = error });
 
-        void Add(string subject, Func<StreamingRequest, Task> handle, Func<string, IMessage> refusal, bool afterPublishes = false) =>
-            _service.Offer(subject, Requests(account, handle, refusal, afterPublishes), router: account.Router);
+        void Add(string subject, Func<StreamingRequest, Task> handle, Func<string, IMessage> refusal, bool afterPublishes = false)
+        {
+            var requests = Requests(account, handle, refusal, afterPublishes);
+            _service.Offer(subject, requests, router: account.Router);
+            if (_otherClusters is { } others)
+            {
+                var guarded = others.Guard(requests, subject == _subjects.Discover ? account.Replies : null);
+                _service.Offer(subject, guarded, scope: InterestScope.LinesAlone, router: account.Router);
+            }
+        }
     }
 
     private static SubscriptionResponse RefuseSubscription(string error) => new() { Error = error };

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
@@ -30,5 +31,6 @@ public static class StanServices
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<StanGateway>>(),
             provider.GetService<Partition>(),
-            provider.GetService<PayloadCipher>()));
+            provider.GetService<PayloadCipher>(),
+            provider.GetService<SuperClusterMesh>()));
 }

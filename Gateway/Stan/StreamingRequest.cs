@@ -24,7 +24,7 @@ internal sealed class StreamingRequest(
 
     public byte[] Payload => payload;
 
-    public bool IsOfLeaf => publisher.Kind == ConnectionKind.Leaf;
+    public bool IsOfLeaf => publisher.Kind is ConnectionKind.Leaf or ConnectionKind.SuperCluster;
 
     /// <summary>Cancelled when the server should stop working on the request; its client is told that it failed.</summary>
     public CancellationToken GivenUp => limit.Reached;

@@ -5,7 +5,13 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// <summary>The gateway in this process as a client of other JetStreams, for the streams that copy from there.</summary>
 public interface IRemoteStreams
 {
-    /// <summary>Makes the reader of an origin with <see cref="StreamSource.External"/>.</summary>
+    /// <summary>Whether another cluster of the super-cluster has the stream with this key. Any thread.</summary>
+    bool IsElsewhere(string stream);
+
+    /// <summary>The totals of an account in the other clusters of the super-cluster.</summary>
+    Task<AccountUsage[]> SumElsewhereAsync(string account);
+
+    /// <summary>Makes the reader of an origin with <see cref="StreamSource.External"/>, or in another cluster.</summary>
     IExternalReader OpenExternal(StreamSettings stream, StreamSource origin);
 
     /// <summary>An account's streams on the server that this one is to replace, as a connection to that server shows them.</summary>

@@ -97,6 +97,18 @@ public sealed record StreamSettings
     /// <summary>Whether new batches of messages are compressed.</summary>
     [Id(31)] public bool IsCompressed { get; init; }
 
+    /// <summary>How often the stream has moved to another cluster. Of two clusters that list it, the one with the higher number is its home.</summary>
+    [Id(32)] public int Generation { get; init; }
+
+    /// <summary>Whether the stream is the copy of one that moves here from another cluster, and that clients still use there.</summary>
+    [Id(33)] public bool IsArriving { get; init; }
+
+    /// <summary>The cluster to which this one has signed the stream over; empty for none.</summary>
+    [Id(34)] public string MovedTo { get => field ?? string.Empty; init; } = string.Empty;
+
+    /// <summary>Whether clients get the stream in this cluster.</summary>
+    public bool IsServed => !IsArriving && MovedTo.Length == 0;
+
     /// <summary>Whether the owner asked for memory storage, which decides the limit that the messages count against. Only the configuration says it.</summary>
     public bool IsInMemory() => Says("storage"u8, "\"memory\""u8);
 

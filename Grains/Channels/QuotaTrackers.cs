@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Channels;
@@ -25,6 +27,9 @@ internal sealed partial class QuotaTrackers(
     private ITimer? _timer;
     private int _isLooking;
     private bool _isFailing;
+
+    /// <summary>Finds the service that knows the usage in other clusters; null if this process has none.</summary>
+    public Func<IRemoteStreams?> Remote { get; init; } = static () => null;
 
     /// <summary>The account's limits for a channel with this key and this number of replicas, existing or planned.</summary>
     public StorageQuota QuotaOf(string channel, int replicas, bool isInMemory = false) =>
@@ -52,6 +57,13 @@ internal sealed partial class QuotaTrackers(
 
     public void Dispose() => _timer?.Dispose();
 
+    /// <summary>This cluster is asked last, since what is stored here between its answer and the renewal is not counted.</summary>
+    private async Task<AccountUsage[]> SumAsync(string account) =>
+    [
+        .. Remote() is { } remote ? await remote.SumElsewhereAsync(account) : [],
+        .. await grains().GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account),
+    ];
+
     private async Task LookAsync()
     {
         if (Interlocked.Exchange(ref _isLooking, 1) != 0)
@@ -63,9 +75,7 @@ internal sealed partial class QuotaTrackers(
         {
             foreach (var account in _rooms.Where(static room => room.Value.TakeUse()).GroupBy(static room => room.Key.Account).ToList())
             {
-                var usages = account.Any(static room => room.Value.Quota.MaxBytes is not null)
-                    ? await grains().GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Key)
-                    : [];
+                var usages = account.Any(static room => room.Value.Quota.MaxBytes is not null) ? await SumAsync(account.Key) : [];
                 foreach (var ((_, replicas, _), room) in account)
                 {
                     room.Renew(room.Quota.LeftOf(replicas, usages));

@@ -94,7 +94,7 @@ public sealed partial class StreamFeeds(
             }
         }
 
-        foreach (var newest in host.Registry.Streams.WithFeeds.Where(static stream => !stream.IsMovingIn))
+        foreach (var newest in host.Registry.Streams.WithFeeds.Where(static stream => stream is { IsMovingIn: false, IsServed: true }))
         {
             if (host.FindChannel(new ChannelName(StreamChannels.ChannelOf(newest))) is not { IsLeading: true, IsEnded: false } channel)
             {
@@ -123,11 +123,12 @@ public sealed partial class StreamFeeds(
         channel.Feeds = stats;
         var deduplicates = stream.Sources.Length > 0 && _protocols.Any(protocol => protocol.DeduplicatesSources(stream));
         var feeds = new List<Task>();
+        var areElsewhere = Array.ConvertAll(origins, IsElsewhere);
         foreach (var (place, origin) in origins.Index())
         {
             var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => stats[place] = news)
             {
-                External = origin.External is null ? null : remote.OpenExternal(stream, origin),
+                External = origin.External is null && !areElsewhere[place] ? null : remote.OpenExternal(stream, origin),
             };
             UpstreamFeed feed = stream.Mirror is null
                 ? new SourceFeed(channel, stream, reader, time, deduplicates)
@@ -137,7 +138,10 @@ public sealed partial class StreamFeeds(
                 : RunExternalAsync(channel, stream, feed, reader, end.Token));
         }
 
-        return new Running(channel, stream.Version, end, listening, Task.WhenAll(feeds));
+        return new Running(channel, stream.Version, end, listening, Task.WhenAll(feeds),
+            () => !origins.Select(IsElsewhere).SequenceEqual(areElsewhere));
+
+        bool IsElsewhere(StreamSource origin) => origin.IsLocal && remote.IsElsewhere(origin.KeyBeside(stream.Name));
     }
 
     private bool SuitsCopies(ConsumerSettings consumer) => _protocols.Any(protocol => protocol.SuitsCopies(consumer));
@@ -232,8 +236,10 @@ public sealed partial class StreamFeeds(
         "Stream {Origin} was made anew or restored to an earlier state; stream {Stream} keeps what it has, and goes on copying at sequence {Sequence}")]
     private partial void LogReplaced(string? origin, string stream, ulong sequence);
 
-    private sealed record Running(ChannelReplica Channel, ulong Version, CancellationTokenSource End, IDisposable Listening, Task Feeds)
+    /// <summary>The feeds of a stream. An origin that has come to this cluster, or has left it, needs another kind of reader.</summary>
+    private sealed record Running(
+        ChannelReplica Channel, ulong Version, CancellationTokenSource End, IDisposable Listening, Task Feeds, Func<bool> HasOriginMoved)
     {
-        public bool IsOver => End.IsCancellationRequested || !Channel.IsLeading || Channel.IsEnded || Channel.Stream?.Version != Version;
+        public bool IsOver => End.IsCancellationRequested || !Channel.IsLeading || Channel.IsEnded || Channel.Stream?.Version != Version || HasOriginMoved();
     }
 }

@@ -43,14 +43,15 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         var (after, timestamp) = await BeginAsync(_marks);
         _lastTimestamp = Math.Max(_lastTimestamp, timestamp);
         var isNew = after == 0 && _marks.From == 0;
-        var origin = reader.Origin;
+        var (origin, isDirect) = (reader.Origin, reader is { Origin.IsLocal: true, External: null });
         after = isNew && origin.StartSequence > 0 ? origin.StartSequence - 1 : after;
         var since = isNew && after == 0 ? origin.StartTime : 0;
         SequenceRange[]? stored = null;
         while (!end.IsCancellationRequested)
         {
             // A new copy names no incarnation, so that the origin first tells where the start lies.
-            var report = new CopyReport(isNew ? default : _marks.Origin, origin.IsLocal ? _lastTimestamp : _marks.Newest, _marks.PassedTo, stored ?? []);
+            var newest = isDirect ? _lastTimestamp : _marks.Newest;
+            var report = new CopyReport(isNew ? default : _marks.Origin, newest, _marks.PassedTo, stored ?? []);
             var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null, end);
             if (IsOutdated)
             {
@@ -85,7 +86,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             else
             {
                 // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
-                await PassAsync(origin is { Consumer.Length: > 0, IsLocal: true } ? after : 0);
+                await PassAsync(isDirect && origin.Consumer.Length > 0 ? after : 0);
                 var step = await CopyAsync(excerpt);
                 reader.ShowObstacle(step.Obstacle);
                 (after, stored) = (step.After, step.StoredUpTo(origin.Consumer.Length > 0 ? ulong.MaxValue : _marks.PassedTo));
@@ -136,7 +137,8 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0);
         if (!isAnother && (isNew || common == after))
         {
-            await MarkAsync(_marks with { Origin = found, PassedTo = after });
+            // Only a reader of another cluster keeps the newest time, and would be misled by an old one if the origin leaves this cluster again.
+            await MarkAsync(_marks with { Origin = found, PassedTo = after, Newest = 0 });
             return true;
         }
 

@@ -60,6 +60,9 @@ public sealed class MetadataStateMachine
 
     internal SiloRegistry Silos => _silos;
 
+    /// <summary>The rows with the lists of other clusters. Any thread.</summary>
+    internal DirectoryRows Directory { get; } = new();
+
     /// <summary>The keys of the rows with <see cref="RecreationPrefix"/>.</summary>
     internal IReadOnlyCollection<string> Recreations => _recreations;
 
@@ -208,6 +211,8 @@ public sealed class MetadataStateMachine
         {
             Keep(row.Key, new MetadataRow(row.Version, row.Value.Memory));
         }
+
+        Directory.Keep(_rows);
 
         PlacementVersion++;
     }
@@ -419,6 +424,11 @@ public sealed class MetadataStateMachine
 
         var version = _nextVersion++;
         Keep(command.Key, new MetadataRow(version, command.Value.Memory));
+        if (DirectoryRows.IsOne(command.Key))
+        {
+            Directory.Keep([new(command.Key, _rows[command.Key])]);
+        }
+
         return MetadataResult.Of(version);
     }
 

@@ -21,6 +21,7 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.IsBeingRestored))]
     [MapperIgnoreSource(nameof(StreamSettings.IsMovingIn))]
+    [MapperIgnoreSource(nameof(StreamSettings.IsServed))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 
     [MapPropertyFromSource(nameof(StreamSettings.Republish), Use = nameof(RepublishOf))]

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -17,6 +18,10 @@ namespace Bayou.Gateway.JetStream.Api;
 internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStreamApi> find, IGrainFactory grains, IServerReplicas? replicas)
     : IInternalSubscriber
 {
+    private const string Verb = "JS_SYSTEM";
+
+    private SuperCluster? SuperCluster => system.Streams.Account.SuperCluster;
+
     private IStreamsGrain Cluster => grains.GetGrain<IStreamsGrain>(0);
 
     private string? ClusterName => system.Streams.Limits.ClusterName;
@@ -28,30 +33,61 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
         {
             service.Offer(ApiSubject.Prefix + subject, this, scope: scope, router: router);
         }
+
+        SuperCluster?.Calls.Handle(Verb, async (_, body) =>
+            DirectoryJson.Read<ForwardedRequest>(body) is var request && Parse(request.Subject, request.Body, request.Hops) is var (operation, handle)
+                ? ApiAnswer.Write(operation, await handle())
+                : throw new IOException($"{request.Subject} is unknown here"));
     }
 
-    public void OnMessage(in PublishedMessage message)
-    {
-        var (subject, body) = (Encoding.UTF8.GetString(message.Subject), message.Payload.ToArray());
-        (ApiOperation Operation, Func<Task<object>> Handle)? request = subject[ApiSubject.Prefix.Length..].Split('.') switch
-        {
-            ["ACCOUNT", "PURGE", var account] => (ApiOperation.AccountPurge, () => PurgeAsync(account)),
-            ["ACCOUNT", "STREAM", "MOVE", var account, var stream] =>
-                (ApiOperation.StreamUpdate, () => InClusterAsync(body, peer => MoveAsync(account, stream, peer))),
-            ["ACCOUNT", "STREAM", "CANCEL_MOVE", var account, var stream] =>
-                (ApiOperation.StreamUpdate, () => InClusterAsync("{}"u8.ToArray(), _ => CancelMoveAsync(account, stream))),
-            ["META", "LEADER", "STEPDOWN"] => (ApiOperation.MetaLeaderStepdown, () => StepDownAsync(body)),
-            ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
-            ["SERVER", "EVACUATE"] => (ApiOperation.MetaServerEvacuate, () => WithServerAsync(body, EvacuateAsync)),
-            _ => null,
-        };
-        system.Answer(message, request);
-    }
+    public void OnMessage(in PublishedMessage message) =>
+        system.Answer(message, Parse(Encoding.UTF8.GetString(message.Subject), message.Payload.ToArray(), hops: 0));
 
     public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each request is started on arrival.
     }
+
+    private (ApiOperation Operation, Func<Task<object>> Handle)? Parse(string subject, byte[] body, int hops)
+    {
+        return subject[ApiSubject.Prefix.Length..].Split('.') switch
+        {
+            ["ACCOUNT", "PURGE", var account] => (ApiOperation.AccountPurge, () => PurgeEverywhereAsync(account)),
+            ["ACCOUNT", "STREAM", "MOVE", var account, var stream] =>
+                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => InClusterAsync(body, peer => MoveAsync(account, stream, peer)))),
+            ["ACCOUNT", "STREAM", "CANCEL_MOVE", var account, var stream] =>
+                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => InClusterAsync("{}"u8.ToArray(), _ => CancelMoveAsync(account, stream)))),
+            ["META", "LEADER", "STEPDOWN"] => (ApiOperation.MetaLeaderStepdown, () => StepDownAsync(body)),
+            ["META", "FORGET", var cluster] => (ApiOperation.MetaForget, () => ForgetAsync(cluster)),
+            ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
+            ["SERVER", "EVACUATE"] => (ApiOperation.MetaServerEvacuate, () => WithServerAsync(body, EvacuateAsync)),
+            _ => null,
+        };
+
+        Task<object> AtHomeAsync(string account, string stream, Func<Task<object>> handle) =>
+            SuperCluster?.FindHome(ChannelKey.PrefixOf(account) + stream) is { } home ? ForwardAsync(home) : handle();
+
+        async Task<object> PurgeEverywhereAsync(string account)
+        {
+            var homes = hops > 0 ? [] : SuperCluster?.Directory.View.FindElsewhere(account).Select(static entry => entry.Home).Distinct() ?? [];
+            var answers = await Task.WhenAll(homes.Select(ForwardAsync).Prepend(PurgeAsync(account)));
+            return Array.Find(answers, static answer => answer is ApiError || (answer is byte[] json && ApiAnswer.IsRefusal(json))) ?? answers[0];
+        }
+
+        async Task<object> ForwardAsync(string home)
+        {
+            var request = DirectoryJson.Write(new ForwardedRequest(system.Streams.Account.Name, subject, body, Client: null, hops + 1, IsAudited: false));
+            var answer = hops < HomeAddress.MaxHops ? await SuperCluster!.Calls.CallAsync(home, Verb, request, JetStreamApi.ForwardTimeout) : null;
+            return answer ?? (object)ApiErrors.HomeNotAvail(home);
+        }
+    }
+
+    /// <summary>Frees the names and subjects of a cluster that is gone for good. If it comes back, its streams are listed again.</summary>
+    private async Task<object> ForgetAsync(string cluster) =>
+        SuperCluster is not { } own ? ApiErrors.ClusterRequired
+        : own.Calls.Reaches(cluster) ? ApiErrors.BadRequest with { Description = $"cluster {cluster} is in reach" }
+        : await own.Exchange.ForgetAsync(cluster) ? new Done()
+        : ApiErrors.BadRequest with { Description = $"no stream of a cluster {cluster} is listed here" };
 
     /// <summary>Deletes the streams of an account, also of one that is no longer configured. Channels of NATS Streaming stay.</summary>
     private async Task<object> PurgeAsync(string account)

@@ -8,6 +8,7 @@ using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -64,16 +65,28 @@ internal sealed partial class JetStreamApi
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
             Advisories = Advisories,
-            Place = options.JetStream.HasLongAckSubjects ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            Place = options.JetStream.HasLongAckSubjects || (catalog.SuperCluster is not null && _domain is not null)
+                ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}."
+                : "",
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
         Consumers = new ConsumerRequests(Streams, grains, channels, options.JetStream.ConsumerPolicies, time, Advisories);
         _pulls = new PullQueues(time);
-        _gets = new DirectGets(new DirectReads(Streams.Account, channels, time), grains, stored, Replies, settings, time);
+        var reads = new DirectReads(Streams.Account, channels, time, catalog.SuperCluster is null ? null : new MirrorChecks(grains, time));
+        _gets = new DirectGets(reads, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
+        if (catalog.SuperCluster is { } cluster)
+        {
+            Lists = new MergedLists(cluster, Streams, _account, _domain);
+            _arrivals =
+            [
+                .. Enumerable.Range(0, HomeAddress.MaxHops + 1)
+                    .Select(hops => (new Requests(this, ApiSubject.Prefix.Length, hops: hops), new Acks(this, hops), new Transfers(this, hops))),
+            ];
+        }
     }
 
     public StreamRequests Streams { get; }
@@ -108,6 +121,11 @@ internal sealed partial class JetStreamApi
             service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
         }
 
+        if (SuperCluster is not null && _domain is not null)
+        {
+            OfferToOtherDomains(service, Prefixes[1]);
+        }
+
         // Clients beyond a leaf write to a bucket under its domain, since the subjects of buckets do not pass a leaf connection.
         foreach (var prefix in Prefixes[1..])
         {
@@ -116,8 +134,8 @@ internal sealed partial class JetStreamApi
 
         scope = scope == InterestScope.OwnClients ? InterestScope.Unannounced : scope;
         service.Keep("$JS.ACK.>", new Acks(this), scope: scope, router: _router);
-        service.Keep(StreamSnapshots.AckSubjects, _snapshots, scope: scope, router: _router);
-        service.Keep(StreamRestores.ChunkSubjects, _restores, scope: scope, router: _router);
+        service.Keep(StreamSnapshots.AckSubjects, new Transfers(this, hops: 0), scope: scope, router: _router);
+        service.Keep(StreamRestores.ChunkSubjects, new Transfers(this, hops: 0), scope: scope, router: _router);
     }
 
     /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of; null on a server without leaves.</summary>
@@ -166,12 +184,13 @@ internal sealed partial class JetStreamApi
         && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)
             || ApiSubject.Parse(ApiSubject.Prefix + Encoding.UTF8.GetString(subject[prefix.Length..])) is not null);
 
-    private ApiCall CallOf(in PublishedMessage message, int prefixLength)
+    private ApiCall CallOf(in PublishedMessage message, int prefixLength, int hops = 0)
     {
         var client = message.Publisher;
         return new ApiCall(ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]), message.Payload.ToArray(), () => Describe(client))
         {
             NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
+            Hops = hops,
         };
     }
 
@@ -210,13 +229,13 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
-    private async Task<ApiReply?> HandleAsync(ApiCall call, string replyTo)
-    {
-        if (ApiSubject.Parse(call.Subject) is not { } request)
-        {
-            return ApiReply.Status("503");
-        }
+    private Task<ApiReply?> HandleAsync(ApiCall call, string replyTo) =>
+        ApiSubject.Parse(call.Subject) is not { } request ? Task.FromResult<ApiReply?>(ApiReply.Status("503"))
+        : SuperCluster is { } cluster && Streams.Account.AreAllowed && !call.NeedsHigherLevel ? RouteAsync(cluster, request, call, replyTo)
+        : HandleHereAsync(request, call, replyTo);
 
+    private async Task<ApiReply?> HandleHereAsync(ApiSubject request, ApiCall call, string replyTo)
+    {
         var body = call.Body;
         try
         {
@@ -259,7 +278,7 @@ internal sealed partial class JetStreamApi
             await _snapshots.HandleAsync(stream, call, answer =>
             {
                 isAnswered = true;
-                Replies.SendWithHeaders(replyTo, headers: [], Conclude(call, answer).Body);
+                (call.Answer ?? (body => Replies.SendWithHeaders(replyTo, headers: [], body)))(Conclude(call, answer).Body);
             });
         }
         catch (Exception exception) when (isAnswered)
@@ -337,13 +356,13 @@ internal sealed partial class JetStreamApi
     private partial void LogRequestFailed(Exception exception, string subject);
 
     /// <summary>Takes API requests, and answers each as soon as it can.</summary>
-    private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null) : IInternalSubscriber
+    private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null, int hops = 0) : IInternalSubscriber
     {
         public void OnMessage(in PublishedMessage message)
         {
             if (!message.ReplyTo.IsEmpty)
             {
-                var (call, replyTo) = (api.CallOf(message, prefixLength), Encoding.UTF8.GetString(message.ReplyTo));
+                var (call, replyTo) = (api.CallOf(message, prefixLength, hops), Encoding.UTF8.GetString(message.ReplyTo));
                 var (sender, isPull) = (api.ClientOf(message), call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal));
                 if (isPull && message.Publisher is ClientConnection client)
                 {
@@ -362,13 +381,14 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Takes acks. A client that wants a reply gets an empty one once the ack is in the log, or a 503 status if no consumer takes the ack.</summary>
-    private sealed class Acks(JetStreamApi api) : IInternalSubscriber
+    private sealed class Acks(JetStreamApi api, int hops = 0) : IInternalSubscriber
     {
         private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);
         private readonly ConcurrentQueue<ConsumerAckCollector> _touched = new();
 
-        /// <summary>The beginning of this domain's acks in the long form; null on a server without leaves, which meets no other domain.</summary>
-        private readonly byte[]? _ownDomain = api._router.HasLeaves ? Encoding.UTF8.GetBytes($"$JS.ACK.{api._domain ?? "_"}.") : null;
+        /// <summary>The beginning of this domain's acks in the long form; null on a server that meets no other domain.</summary>
+        private readonly byte[]? _ownDomain =
+            api._router.HasLeaves || api.SuperCluster is not null ? Encoding.UTF8.GetBytes($"$JS.ACK.{api._domain ?? "_"}.") : null;
 
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
@@ -382,7 +402,8 @@ internal sealed partial class JetStreamApi
             var isOwn = asked is null || (api.Streams.Account.TakeRequests(message.Subject) && !api.Replies.MayBeForLeaf(message));
             if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack) || IsOfOtherDomain(message.Subject, ack.IsLong))
             {
-                Confirm(client, asked, isOwn ? false : null);
+                // The consumer may be that of a cluster with a JetStream of its own, which gets the ack by its interest.
+                Confirm(client, asked, isOwn && (api.SuperCluster is null || api._domain is null || message.Subject.StartsWith(_ownDomain)) ? false : null);
                 return;
             }
 
@@ -403,6 +424,13 @@ internal sealed partial class JetStreamApi
             var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
                 ? last
                 : _last = Find(ack.Stream, ack.Consumer);
+            if (target.Home is { } home)
+            {
+                // A message whose ack is lost is delivered again.
+                Confirm(client, asked, api.TrySend(home, message, hops) ? null : false);
+                return;
+            }
+
             var reason = meaning == AckMeaning.Ended && !body.Argument.IsEmpty
                 ? Encoding.UTF8.GetString(body.Argument[..Math.Min(body.Argument.Length, DeadLetterHeaders.MaxDetailBytes)])
                 : null;
@@ -434,7 +462,10 @@ internal sealed partial class JetStreamApi
             _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : api.Receivers.Place.Length > 0);
 
         private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
-            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api));
+            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api))
+        {
+            Home = api.SuperCluster is null ? null : api.FindHome(Encoding.UTF8.GetString(stream)),
+        };
 
         /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
         private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, Asked asked, bool isOwn, byte[] request)
@@ -475,6 +506,10 @@ internal sealed partial class JetStreamApi
         private sealed record Asked(string Subject, string ReplyTo);
 
         /// <summary>A consumer by the names in its ack subjects, with the collector of its acks.</summary>
-        private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector);
+        private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector)
+        {
+            /// <summary>The cluster that has the consumer's stream; null for this one.</summary>
+            public string? Home { get; init; }
+        }
     }
 }

@@ -2,7 +2,9 @@ using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Remote;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Api;
@@ -11,8 +13,22 @@ namespace Bayou.Gateway.JetStream.Api;
 internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFactory grains, StoredMessages stored, string? domain, TimeProvider time)
     : IRemoteStreams
 {
+    /// <summary>Null for a cluster by itself.</summary>
+    public SuperCluster? SuperCluster { get; init; }
+
+    public bool IsElsewhere(string stream) => SuperCluster?.FindHome(stream) is not null;
+
+    public Task<AccountUsage[]> SumElsewhereAsync(string account) => SuperCluster?.Usage.SumAsync(account) ?? Task.FromResult<AccountUsage[]>([]);
+
     public IExternalReader OpenExternal(StreamSettings stream, StreamSource origin)
     {
+        if (origin.External is null)
+        {
+            // This server's own API finds the origin's home.
+            var named = SettingsCodec.ConfigOf(stream).Origins.FirstOrDefault(one => one.ToSource().Key == origin.Key)?.Consumer;
+            origin = origin with { External = new ExternalOrigin("$JS.API", named?.DeliverSubject ?? "", Id: "") };
+        }
+
         var account = ChannelKey.Parse(stream.Name).Account;
         var api = new RemoteApi(new AccountLine(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
         var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);

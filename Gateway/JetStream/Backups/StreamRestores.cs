@@ -40,6 +40,9 @@ internal sealed partial class StreamRestores(
     /// <summary>The subjects on which clients send their chunks.</summary>
     public static string ChunkSubjects => Prefix + ">";
 
+    /// <summary>The end of the subjects on which a cluster of a super-cluster takes chunks. The stream is in no directory yet.</summary>
+    public static string MarkOf(string cluster) => "-" + SubjectNames.Hash(cluster);
+
     /// <summary>Answers a restore request with the subject for its chunks.</summary>
     public async Task<byte[]> HandleAsync(string name, ApiCall call)
     {
@@ -49,7 +52,7 @@ internal sealed partial class StreamRestores(
             return ApiAnswer.Refuse(ApiOperation.StreamRestore, error);
         }
 
-        var subject = $"{Prefix}{name}.{Guid.NewGuid():N}";
+        var subject = $"{Prefix}{name}.{Guid.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
         var quota = await FindRoomAsync(config);
         var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         restore.Offer = replies.OfferToLeaves(subject);
@@ -171,7 +174,7 @@ internal sealed partial class StreamRestores(
         var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
         var (config, error) = await streams.SettleAsync(name, settled, former);
         config = config with { Sealed = request.Config.Sealed };
-        error ??= await streams.FindAsync(name) switch
+        error ??= await streams.CheckHomeAsync(config) ?? await streams.FindAsync(name) switch
         {
             { IsBeingRestored: true, IsCapturing: true } =>
                 ApiErrors.StreamRestore("an earlier restore of this stream is not finished; if it was cut off, delete the stream"),

@@ -69,6 +69,10 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
             Reason = $"stream {consumer.DeadLetters} does not take the dead letter: {reason}",
         });
 
+    /// <summary>Announces that a stream has the name, or some subjects, of an older one in another cluster.</summary>
+    public void TellConflict(string stream, string cluster, string reason) =>
+        SendToBoth("CONFLICT", Create("stream_conflict", stream, consumer: null) with { Account = account, Cluster = cluster, Reason = reason });
+
     /// <summary>Announces that an atomic batch was given up before its commit.</summary>
     public void TellAbandoned(string stream, string batch, string reason) =>
         SendToBoth("BATCH_ABANDONED", Create("stream_batch_abandoned", stream, consumer: null) with { Account = account, Batch = batch, Reason = reason });
@@ -176,4 +180,10 @@ internal sealed record ApiCall(string Subject, byte[] Body, Func<RequestInfo?> D
 
     /// <summary>Whether the request requires an API level that this server lacks.</summary>
     public bool NeedsHigherLevel { get; init; }
+
+    /// <summary>The number of clusters that have passed the request on.</summary>
+    public int Hops { get; init; }
+
+    /// <summary>Takes an answer that is due before the request's work is done; null to send it to the reply subject.</summary>
+    public Action<byte[]>? Answer { get; init; }
 }

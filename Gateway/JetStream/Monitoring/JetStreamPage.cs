@@ -155,7 +155,7 @@ internal sealed class JetStreamPage(
         var details = options.HasStreams
             ? Task.WhenAll(here.Where(replica => replica.IsLeading || !options.IsLedOnly).Select(replica => DescribeAsync(account, replica, options)))
             : null;
-        var info = await TryAsync(account.Streams.DescribeAccountAsync);
+        var info = await TryAsync(() => account.Streams.DescribeAccountAsync(withOtherClusters: false));
         return new JetStreamAccount
         {
             Name = name,

@@ -16,6 +16,11 @@ internal static class ApiAnswer
             return Refuse(operation, error);
         }
 
+        if (content is byte[] answerOfOtherCluster)
+        {
+            return answerOfOtherCluster;
+        }
+
         var name = operation == ApiOperation.ConsumerDurableCreate ? ApiOperation.ConsumerCreate : operation;
         var head = $$"""{"type":"io.nats.jetstream.api.v1.{{JsonNamingPolicy.SnakeCaseLower.ConvertName(name.ToString())}}_response",""";
         return [.. Encoding.UTF8.GetBytes(head), .. ApiJson.Write(content).AsSpan(1)];

@@ -201,6 +201,9 @@ internal static class ApiErrors
 
     public static ApiError StreamCreate(string reason) => new(500, 10049, reason);
 
+    public static ApiError HomeNotAvail(string cluster) =>
+        ClusterNotAvail with { Description = $"{ClusterNotAvail.Description}: cluster {cluster} is out of reach" };
+
     public static ApiError StreamInvalidConfig(string reason) => new(500, 10052, reason);
 
     public static ApiError StreamMsgDeleteFailed(string reason) => new(500, 10057, reason);

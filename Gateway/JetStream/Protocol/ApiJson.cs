@@ -22,6 +22,7 @@ namespace Bayou.Gateway.JetStream.Protocol;
 [JsonSerializable(typeof(StreamInfo))]
 [JsonSerializable(typeof(StreamNames))]
 [JsonSerializable(typeof(StreamList))]
+[JsonSerializable(typeof(MergedList))]
 [JsonSerializable(typeof(StreamInfoRequest))]
 [JsonSerializable(typeof(PageRequest))]
 [JsonSerializable(typeof(PurgeRequest))]

@@ -75,6 +75,7 @@ internal enum ApiOperation
 
     // Requests of the system account.
     MetaLeaderStepdown,
+    MetaForget,
     MetaServerRemove,
     MetaServerEvacuate,
     AccountPurge,

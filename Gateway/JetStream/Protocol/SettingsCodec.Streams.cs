@@ -26,6 +26,9 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreTarget(nameof(StreamSettings.Version))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsPromoted))]
+    [MapperIgnoreTarget(nameof(StreamSettings.Generation))]
+    [MapperIgnoreTarget(nameof(StreamSettings.IsArriving))]
+    [MapperIgnoreTarget(nameof(StreamSettings.MovedTo))]
     public static partial StreamSettings ToSettings(StreamConfig config, string channel, long created);
 
     private static long MaximumOf(long limit) => Math.Max(0, limit);

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
@@ -120,6 +121,12 @@ internal sealed record StreamNames(int Total, int Offset, int Limit, IReadOnlyLi
 internal sealed record StreamList(int Total, int Offset, int Limit, IReadOnlyList<StreamInfo> Streams)
 {
     /// <summary>The streams of this page that did not answer.</summary>
+    public IReadOnlyList<string>? Missing { get; init; }
+}
+
+/// <summary>The same over several clusters, whose descriptions are passed on as they come.</summary>
+internal sealed record MergedList(int Total, int Offset, int Limit, IReadOnlyList<JsonElement> Streams)
+{
     public IReadOnlyList<string>? Missing { get; init; }
 }
 

@@ -187,7 +187,7 @@ internal static class StreamRules
     {
         { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
         _ when config.Replicas > limits.MaxReplicas => ClusterNoPeers,
-        { Placement.Cluster: { } cluster } when limits.MaxReplicas > 1 && cluster != limits.ClusterName => ClusterNoPeers,
+        { Placement.Cluster: { } cluster } when limits is { MaxReplicas: > 1, IsInSuperCluster: false } && cluster != limits.ClusterName => ClusterNoPeers,
         _ => null,
     };
 

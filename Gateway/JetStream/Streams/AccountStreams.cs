@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -17,6 +18,14 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     private readonly string _prefix = ChannelKey.PrefixOf(account.Name);
 
     private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
+
+    public string Name => account.Name;
+
+    /// <inheritdoc cref="StreamCatalog.SuperCluster"/>
+    public SuperCluster? SuperCluster => catalog.SuperCluster;
+
+    /// <summary>The account's streams in other clusters.</summary>
+    public IEnumerable<DirectoryEntry> Elsewhere => SuperCluster?.Directory.View.FindElsewhere(account.Name) ?? [];
 
     /// <inheritdoc cref="Account.HasJetStream"/>
     public bool AreAllowed => account.HasJetStream;
@@ -49,36 +58,60 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public static StreamSettings Shown(StreamSettings stream) =>
         ChannelKey.Parse(stream.Name) is { Account: not ChannelKey.Global } key ? stream with { Name = key.Name } : stream;
 
-    /// <summary>Finds a stream, which may be a NATS Streaming channel, by name; null if there is none.</summary>
-    public async ValueTask<StreamSettings?> FindAsync(string name) =>
-        ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await AskAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
+    /// <summary>Finds a stream of this cluster, which may be a NATS Streaming channel, by name; null if there is none.</summary>
+    public async ValueTask<StreamSettings?> FindAsync(string name) => FindInCatalog(name)
+        ?? (ChannelKey.IsName(name) && FindHome(name) is null && await AskAsync(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null);
+
+    /// <inheritdoc cref="SuperCluster.FindHome"/>
+    public string? FindHome(string name) => FindElsewhere(name)?.Home;
+
+    /// <inheritdoc cref="PublishRoutes.Find"/>
+    public DirectoryEntry? FindElsewhere(string name) => SuperCluster is { } cluster && ChannelKey.IsName(name) ? cluster.Publishes.Find(KeyOf(name)) : null;
 
     /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
-    public StreamSettings? FindInCatalog(string name) => ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { } stream ? Shown(stream) : null;
+    public StreamSettings? FindInCatalog(string name) =>
+        ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null;
 
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
-        [.. (await Streams.ListAsync()).Where(stream => ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
+        [.. (await Streams.ListAsync()).Where(stream => stream.IsServed && ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
 
     /// <summary>The streams of all accounts, under the names that the cluster has for them.</summary>
     public Task<StreamSettings[]> ListAllAsync() => Streams.ListAsync();
 
     /// <summary>Usage totals of the account, obtained without asking each stream.</summary>
-    public Task<AccountUsage[]> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name);
+    public async Task<AccountUsage[]> SumAsync(bool withOtherClusters = true) =>
+    [
+        .. await grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name),
+        .. withOtherClusters && SuperCluster is { } cluster ? await cluster.Usage.SumAsync(account.Name) : [],
+    ];
 
     /// <summary>Bytes that all accounts with streams store together, without the streams with memory storage.</summary>
     public async Task<long> SumAllAsync() => (await Task.WhenAll(catalog.Accounts.Select(grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync)))
         .SelectMany(static usages => usages).Where(static usage => !usage.IsInMemory).Sum(static usage => usage.Bytes);
 
     /// <summary>Creates a stream. If it names a channel for NATS Streaming clients, that channel is in the same account.</summary>
-    public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream with
+    public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
-        Name = KeyOf(stream.Name),
-        Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel,
-    })));
+        stream = stream with { Name = KeyOf(stream.Name), Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel };
+        var create = () => LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream));
+        return Shown(SuperCluster is not { } cluster || catalog.Find(stream.Name) is not null ? await create()
+            : await IsOneTooManyAsync(stream) ? new StreamChange(StreamOutcome.TooMany)
+            : await cluster.Names.ChangeAsync(stream, current: null, create));
+    }
 
-    public async Task<StreamChange> UpdateAsync(StreamSettings stream) => Shown(await Streams.UpdateAsync(stream with { Name = KeyOf(stream.Name) }));
+    public async Task<StreamChange> UpdateAsync(StreamSettings stream)
+    {
+        stream = stream with { Name = KeyOf(stream.Name) };
+        var update = () => Streams.UpdateAsync(stream);
+        return Shown(await (SuperCluster?.Names.ChangeAsync(stream, catalog.Find(stream.Name), update) ?? update()));
+    }
 
-    public Task<StreamChange> DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
+    public async Task<StreamChange> DeleteAsync(string name)
+    {
+        var change = await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
+        await (SuperCluster is { } cluster && !DirectoryEntry.IsRegional(name) ? cluster.Directory.AnnounceAsync() : Task.CompletedTask);
+        return change;
+    }
 
     /// <summary>Makes sure that every server knows the features of current clients; returns the error if one does not.</summary>
     public Task<ApiError?> RequireCurrentLevelAsync() => RequireLevelAsync(FormatLevels.CurrentJetStream);
@@ -108,6 +141,24 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
     public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);
+
+    /// <summary>Counts the streams of all clusters against the account's limit. The metadata count those of this cluster, exactly.</summary>
+    private async Task<bool> IsOneTooManyAsync(StreamSettings stream)
+    {
+        if (!stream.IsServed || FindLimits(stream.Replicas) is not { MaxStreams: { } max, Replicas: var tier } || !Elsewhere.Any())
+        {
+            return false;
+        }
+
+        var others = (await ListAsync()).Select(own => (Key: KeyOf(own.Name), own.Replicas)).Concat(Elsewhere.Select(static one => (one.Key, one.Replicas)));
+        var isTooMany = others.Count(other => other.Key != stream.Name && (tier == 0 || other.Replicas == tier)) >= max;
+        if (isTooMany)
+        {
+            account.Counts.Count(account.Name, "max_streams");
+        }
+
+        return isTooMany;
+    }
 
     private Task<StreamSettings?> AskAsync(string key) => LeaderCalls.RetryAsync(time, () => Streams.FindAsync(key));
 

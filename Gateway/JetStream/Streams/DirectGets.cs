@@ -18,6 +18,9 @@ internal sealed class DirectGets(
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
+    /// <summary>Whether a stream of this cluster answers under the name.</summary>
+    public async ValueTask<bool> HasStreamAsync(string name) => (await reads.FindAsync(name)).Length > 0;
+
     /// <summary>Returns the only message or the status that ends the request. The messages of a batch are sent before it.</summary>
     public async Task<ApiReply> HandleAsync(ApiSubject subject, byte[] body, string replyTo)
     {

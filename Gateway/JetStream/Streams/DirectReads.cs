@@ -7,9 +7,10 @@ namespace Bayou.Gateway.JetStream.Streams;
 
 /// <summary>
 /// Decides which stream answers a direct get: the named one, or a mirror of it with <c>mirror_direct</c>. A mirror may be behind, and a read must see what was
-/// acknowledged. So it answers alone only where its origin cannot, and otherwise only with a message that the origin confirms.
+/// acknowledged. So it answers alone only where its origin cannot, and otherwise only with a message that the origin confirms. Where the origin
+/// is in another cluster, asking it would cost the round trip that the mirror is to save, so a mirror answers once it has caught up.
 /// </summary>
-internal sealed class DirectReads(AccountStreams account, ChannelClient channels, TimeProvider time)
+internal sealed class DirectReads(AccountStreams account, ChannelClient channels, TimeProvider time, MirrorChecks? checks = null)
 {
     /// <summary>A mirror that takes longer than this, as while it is cut off from its followers, does not hold up the origin's answer.</summary>
     private static readonly TimeSpan MirrorTimeout = TimeSpan.FromMilliseconds(20);
@@ -25,7 +26,11 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
         StreamSettings[] mirrors = [];
         foreach (var mirror in account.FindMirrors(name))
         {
-            mirrors = await account.FindAsync(mirror) is { } found && SettingsCodec.ConfigOf(found).MirrorDirect ? [.. mirrors, found] : mirrors;
+            if (await account.FindAsync(mirror) is { } found && SettingsCodec.ConfigOf(found).MirrorDirect
+                && (account.FindHome(name) is not { } home || await checks!.IsCaughtUpAsync(found, account.SuperCluster!.Calls.Reaches(home))))
+            {
+                mirrors = [.. mirrors, found];
+            }
         }
 
         try

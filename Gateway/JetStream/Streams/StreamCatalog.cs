@@ -4,10 +4,12 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.Streams;
@@ -45,6 +47,15 @@ internal sealed partial class StreamCatalog(
     /// <summary>Is told which channels belong to streams that name their senders.</summary>
     public SenderPolicy? Senders { get; init; }
 
+    /// <summary>Null for a cluster by itself.</summary>
+    public SuperCluster? SuperCluster { get; init; }
+
+    /// <summary>All streams, also those that are not served here.</summary>
+    public IEnumerable<StreamSettings> All => _streams.Select(static entry => entry.Value.Stream);
+
+    /// <summary>Completes with the next news from the cluster, which come at least once a second.</summary>
+    public Task Changed => Volatile.Read(ref _changed).Task;
+
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
 
@@ -61,6 +72,24 @@ internal sealed partial class StreamCatalog(
 
     /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
+
+    /// <summary>The publisher of a served stream, if it is in this account and has this subject; else null.</summary>
+    public IInternalSubscriber? FindPublisher(SubjectRouter account, ReadOnlySpan<byte> name, ReadOnlySpan<byte> subject)
+    {
+        var key = name.Length <= 512 ? stackalloc char[name.Length] : new char[name.Length];
+        if (_streams.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(key[..Encoding.UTF8.GetChars(name, key)], out var entry) && entry.Router == account)
+        {
+            foreach (var subscription in entry.Subscriptions)
+            {
+                if (Wildcards.Matches(subscription.Subject, subject))
+                {
+                    return entry.Publisher;
+                }
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Returns whether a format level is in force, and requests it if not. It comes into force within a second of all servers supporting it. Any thread.
@@ -119,7 +148,7 @@ internal sealed partial class StreamCatalog(
         using var deadline = new CancellationTokenSource(limit, time);
         while (version is { } wanted ? !(Find(stream)?.Version >= wanted) : Find(stream) is not null)
         {
-            var changed = Volatile.Read(ref _changed).Task;
+            var changed = Changed;
             if (version is { } still ? Find(stream)?.Version >= still : Find(stream) is null)
             {
                 return;
@@ -146,7 +175,7 @@ internal sealed partial class StreamCatalog(
         _stopping.Dispose();
     }
 
-    private static bool IsLocalMirror(StreamSettings stream) => stream.Mirror is { IsLocal: true };
+    private static bool IsLocalMirror(StreamSettings stream) => stream is { Mirror.IsLocal: true, IsServed: true };
 
     private void Take(CatalogUpdate news)
     {
@@ -175,6 +204,7 @@ internal sealed partial class StreamCatalog(
                 StringComparer.Ordinal));
         }
 
+        SuperCluster?.Directory.Conclude();
         _version = news.Version;
         ServerCount = Math.Max(1, news.ServerCount);
         _known.TrySetResult();
@@ -198,27 +228,52 @@ internal sealed partial class StreamCatalog(
         var kept = known is not null && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
         kept?.Publisher.Change(stream);
         var publisher = kept?.Publisher ?? listen(stream);
-        var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => Encoding.UTF8.GetString(old.Subject), StringComparer.Ordinal);
-        InternalSubscription[] subscriptions = [.. stream.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
-            staying.GetValueOrDefault(subject)
-                ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope) { TakesImports = true })];
-        router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
+        var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => (Encoding.UTF8.GetString(old.Subject), old.Scope));
+        InterestScope[] scopes = SuperCluster is null || DirectoryEntry.IsRegional(stream.Name) ? [scope] : [scope, InterestScope.OtherDomains];
+        InternalSubscription[] subscriptions =
+        [
+            .. from subject in (stream.IsServed ? stream.Subjects : []).Distinct(StringComparer.Ordinal)
+               from clients in scopes
+               select staying.GetValueOrDefault((subject, clients))
+                   ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, clients) { TakesImports = true },
+        ];
         var former = _streams.GetValueOrDefault(stream.Name);
+        var entry = new Entry(stream, router, publisher, subscriptions, ExpectAcks(ChannelKey.Parse(stream.Name)));
+
+        // Publishes of other clusters find the stream by its entry or by its route, so one of them must be there at all times.
+        if (SuperCluster is not null && former is { Stream.IsServed: false })
+        {
+            _streams[stream.Name] = entry;
+        }
+
+        Replace(stream.Name, stream, router, [.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
         if (former is not null && former.Stream.Channel != stream.Channel)
         {
             Senders?.Set(former.Stream.Channel, isOn: false);
         }
 
         Senders?.Set(stream.Channel, ChannelMetadataKeys.HasChannel(stream) && ChannelMetadataKeys.NamesSenders(SettingsCodec.ConfigOf(stream)));
-        _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions, ExpectAcks(ChannelKey.Parse(stream.Name)));
+        _streams[stream.Name] = entry;
         former?.Acks?.Dispose();
+    }
+
+    private void Replace(string stream, StreamSettings? settings, SubjectRouter router, InternalSubscription[] former, InternalSubscription[] added)
+    {
+        if (SuperCluster is { } cluster)
+        {
+            cluster.Directory.Swap(stream, settings, router, former, added);
+        }
+        else
+        {
+            router.Replace(former, added);
+        }
     }
 
     private void Forget(string stream)
     {
         if (_streams.TryRemove(stream, out var entry))
         {
-            entry.Router.Replace(entry.Subscriptions, []);
+            Replace(stream, settings: null, entry.Router, entry.Subscriptions, []);
             entry.Acks?.Dispose();
             Senders?.Set(entry.Stream.Channel, isOn: false);
         }

@@ -26,11 +26,12 @@ internal sealed class StreamRequests(
     public AccountStreams Account => account;
 
     /// <summary>The current limits for the configurations that clients request.</summary>
-    public JetStreamLimits Limits => Options.Limits with { MaxReplicas = account.ServerCount, ClusterName = ClusterName };
+    public JetStreamLimits Limits =>
+        Options.Limits with { MaxReplicas = account.ServerCount, ClusterName = ClusterName, IsInSuperCluster = account.SuperCluster is not null };
 
     private JetStreamOptions Options => server.Options.JetStream;
 
-    private string? ClusterName => server.Options.Cluster?.Name;
+    private string? ClusterName => account.SuperCluster?.Name ?? server.Options.Cluster?.Name;
 
     private DateTimeOffset Now => time.GetUtcNow();
 
@@ -76,9 +77,9 @@ internal sealed class StreamRequests(
     };
 
     /// <summary>Describes the account's usage and limits.</summary>
-    public async Task<AccountInfo> DescribeAccountAsync()
+    public async Task<AccountInfo> DescribeAccountAsync(bool withOtherClusters = true)
     {
-        var usages = await account.SumAsync();
+        var usages = await account.SumAsync(withOtherClusters);
         var tiers = account.Limits.Where(static limits => limits.Replicas > 0).ToDictionary(
             static limits => $"R{limits.Replicas}",
             limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits) }, Array.FindAll(usages, usage => usage.Replicas == limits.Replicas)));
@@ -107,6 +108,7 @@ internal sealed class StreamRequests(
     {
         var requested = ApiJson.Read<StreamConfig>(body.Span);
         var (config, error) = await SettleAsync(name, requested);
+        error ??= await CheckHomeAsync(config);
         if (error is not null)
         {
             return error;
@@ -117,6 +119,7 @@ internal sealed class StreamRequests(
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
             return existing.IsMovingIn ? ApiErrors.StreamMovingIn
+                : !existing.IsServed ? ApiErrors.StreamNameExist
                 : StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
                     ? await UnlessAbsentAsync(existing, () => DescribeAsync(existing)) with { DidCreate = true }
                 : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)
@@ -143,10 +146,31 @@ internal sealed class StreamRequests(
     {
         var find = await LookUpAsync(requested);
         var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
-            ?? await CheckStorageAsync(config);
+            ?? await CheckStorageAsync(config)
+            ?? (find(name) is null ? CheckOwnTags(config) : null);
         error ??= ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
         return (config, error ?? await RequireLevelAsync(config));
     }
+
+    /// <summary>Refuses a new stream for another cluster. Its request would have gone there, if that cluster were known.</summary>
+    public async Task<ApiError?> CheckHomeAsync(StreamConfig config) =>
+        FindOtherCluster(config) is not null && await FindAsync(config.Name) is null ? ApiErrors.ClusterNoPeers : null;
+
+    private string? FindOtherCluster(StreamConfig config) =>
+        account.SuperCluster is { } cluster && config.Placement?.Cluster is { } named && named != cluster.Name ? named : null;
+
+    /// <summary>The metadata of a single server ignore tags, but in a super-cluster they choose among the clusters.</summary>
+    private ApiError? CheckOwnTags(StreamConfig config) =>
+        account is { SuperCluster: not null, ServerCount: 1 }
+        && config.Placement?.Tags?.Where(tag => server.Options.Tags.Contains(tag.TrimStart('!'), StringComparer.OrdinalIgnoreCase) == tag.StartsWith('!'))
+            .ToArray() is { Length: > 0 } unmet
+            ? ErrorOf(new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet })
+            : null;
+
+    private async Task<object> MoveAsync(StreamSettings stream, StreamConfig config, string target) =>
+        account.SuperCluster is not { Mover: { } mover } cluster || !cluster.Calls.Knows(target) ? ApiErrors.ClusterNoPeers
+        : !cluster.Calls.Reaches(target) ? ApiErrors.HomeNotAvail(target)
+        : await mover.MoveAsync(account.Name, stream, config, target);
 
     private async Task<ApiError?> RequireLevelAsync(StreamConfig config, bool isPromoted = false) =>
         config.Origins.Any(static origin => origin.External is not null) ? await account.RequireLevelAsync(FormatLevels.RemoteOrigins)
@@ -162,8 +186,9 @@ internal sealed class StreamRequests(
     {
         var limits = account.FindLimits(config.Replicas);
         var others = limits is null or { MaxFileBytes: null, MaxMemoryBytes: null } ? [] : await account.ListAsync();
-        return StorageRules.Check(
-            config, limits, others.Where(stream => stream.IsCapturing && stream.Name != config.Name).Select(static stream => SettingsCodec.ConfigOf(stream)))
+        var reserving = others.Where(static stream => stream.IsCapturing).Select(static stream => SettingsCodec.ConfigOf(stream))
+            .Concat(account.Elsewhere.Select(static entry => entry.ToConfig()));
+        return StorageRules.Check(config, limits, reserving.Where(other => other.Name != config.Name))
             ?? (Options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : CheckServer(config, await account.ListAllAsync()));
     }
 
@@ -171,10 +196,13 @@ internal sealed class StreamRequests(
     private ApiError? CheckServer(StreamConfig config, IReadOnlyList<StreamSettings> all)
     {
         var key = account.KeyOf(config.Name);
-        return all.Any(stream => stream.Name == key && Math.Max(0, config.MaxBytes) <= stream.MaxBytes)
+        var error = all.Any(stream => stream.Name == key && Math.Max(0, config.MaxBytes) <= stream.MaxBytes)
             ? null
             : StorageRules.CheckServer(
                 config, Options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
+
+        // In a super-cluster even a single server's lack of room is a matter of placement, since another cluster may have some.
+        return error is not null && account.SuperCluster is not null ? ApiErrors.ClusterNoPeers : error;
     }
 
     /// <summary>The server's limit for streams of a storage type; null for none.</summary>
@@ -184,7 +212,9 @@ internal sealed class StreamRequests(
     private async ValueTask<StreamLookup> LookUpAsync(StreamConfig config)
     {
         var all = config.Origins.Count == 0 ? null : (await account.ListAsync()).ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
-        return name => (all is null ? account.FindInCatalog(name) : all.GetValueOrDefault(name)) is { } stream ? SettingsCodec.ConfigOf(stream) : null;
+        return name => (all is null ? account.FindInCatalog(name) : all.GetValueOrDefault(name)) is { } stream
+            ? SettingsCodec.ConfigOf(stream)
+            : name == config.Name ? null : account.FindElsewhere(name)?.ToConfig();
     }
 
     private async Task<ApiError> RefuseUpdateAsync(string name, StreamConfig requested) =>
@@ -207,13 +237,28 @@ internal sealed class StreamRequests(
             return error;
         }
 
+        if (FindOtherCluster(config) is { } target && target != current.Placement?.Cluster)
+        {
+            return await MoveAsync(stream, config, target);
+        }
+
+        if (!(config.Placement?.Tags ?? []).SequenceEqual(current.Placement?.Tags ?? []) && CheckOwnTags(config) is { } unmet)
+        {
+            return unmet;
+        }
+
         var isPromoted = stream.IsPromoted || (current.Mirror is not null && config.Mirror is null);
         if (await RequireLevelAsync(config, isPromoted) is { } obstacle)
         {
             return obstacle;
         }
 
-        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created) with { IsPromoted = isPromoted, FirstSequence = stream.FirstSequence };
+        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created) with
+        {
+            IsPromoted = isPromoted,
+            FirstSequence = stream.FirstSequence,
+            Generation = stream.Generation,
+        };
 
         // An unchanged configuration keeps its bytes, by which a cluster in the middle of an upgrade recognises it.
         var isSame = stream.IsCapturing && config.IsSameAs(SettingsCodec.ConfigOf(stream));
@@ -281,6 +326,7 @@ internal sealed class StreamRequests(
 
     public static ApiError ErrorOf(StreamChange change) => change.Outcome switch
     {
+        StreamOutcome.Exists => ApiErrors.StreamNameExist,
         StreamOutcome.SubjectsTaken => ApiErrors.StreamSubjectOverlap,
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
@@ -311,9 +357,7 @@ internal sealed class StreamRequests(
         var page = ApiJson.Read<PageRequest>(body.Span);
         var streams = await MatchAsync(page);
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
-        var led = replicas is null ? null : await replicas.InspectAsync(shown);
-        var answers = await Task.WhenAll(shown.Select(async (stream, index) =>
-            led?[index] is { } stats ? Describe(stream, stats) : await TryDescribeAsync(stream)));
+        var answers = await TryDescribeAsync(shown);
         var infos = answers.OfType<StreamInfo>().ToArray();
 
         // A single nats-server names no leader in lists, and tools would show it as a cluster.
@@ -325,7 +369,14 @@ internal sealed class StreamRequests(
         };
     }
 
-    /// <summary>Null for a stream that does not answer.</summary>
+    /// <summary>Describes the streams of a list; null for one that does not answer.</summary>
+    public async Task<StreamInfo?[]> TryDescribeAsync(List<StreamSettings> shown)
+    {
+        var led = replicas is null ? null : await replicas.InspectAsync(shown);
+        return await Task.WhenAll(shown.Select(async (stream, index) =>
+            led?[index] is { } stats ? Describe(stream, stats) : await TryDescribeAsync(stream)));
+    }
+
     private async Task<StreamInfo?> TryDescribeAsync(StreamSettings stream)
     {
         var answer = UnlessAbsentAsync(stream, () => DescribeAsync(stream));

@@ -132,6 +132,12 @@ public sealed class AccountTable : IStorageQuotas
         return options.Storage is null ? NoQuota : known.FindStorage(replicas)?.ToQuota(isInMemory) ?? EmptyQuota;
     }
 
+    /// <summary>Completes when an account that is fetched on demand is known, or cannot be found.</summary>
+    public Task LoadAsync(string name) =>
+        name != AccountNames.Global && Find(name)?.Options is null && Source is { } source && source.TryFetch(name, out var search)
+            ? search
+            : Task.CompletedTask;
+
     public Account GetOrAdd(string name) => GetOrAdd(Encoding.UTF8.GetBytes(name));
 
     /// <summary>Brings all accounts in line with the options. One thread at a time.</summary>

@@ -29,6 +29,9 @@ public abstract class ClusterPeer : PacedPeer
     /// <summary>The beginning of the queue group in which a message carries an address. No client has interest in such a group.</summary>
     internal static ReadOnlySpan<byte> AddressPrefix => "$JS.HOME."u8;
 
+    /// <summary>The queue group of <see cref="InterestScope.NearestOfDomain"/>.</summary>
+    internal static byte[] DomainGroup { get; } = "$JS.DOMAIN"u8.ToArray();
+
     /// <summary>The other cluster's name in the ways of replies.</summary>
     internal byte[] ClusterHash { get; }
 

@@ -43,7 +43,7 @@ internal readonly struct LocalSource : IMessageSource
 
     public bool Reaches(QueueGroupMatch group) => true;
 
-    public bool Reaches(InternalSubscription subscription) => true;
+    public bool Reaches(InternalSubscription subscription) => !subscription.IsOfLines;
 }
 
 /// <summary>A leaf connection whose message this server has mapped to another subject. It goes on like a client's, but not back.</summary>
@@ -61,7 +61,7 @@ internal readonly struct MappedLeafSource(Peer sender) : IMessageSource
 
     public bool Reaches(QueueGroupMatch group) => true;
 
-    public bool Reaches(InternalSubscription subscription) => true;
+    public bool Reaches(InternalSubscription subscription) => !subscription.IsOfLines;
 }
 
 /// <summary>Another server.</summary>
@@ -90,7 +90,7 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
         sender.IsHub && subscription.Scope is InterestScope.ThisServer or InterestScope.OwnClients or InterestScope.Unannounced
         && ((LeafPeer)sender).ServiceGroup is { } group
             ? HasWord(_queueGroups, group)
-            : sender.IsIn(subscription.Scope);
+            : sender.IsIn(subscription.Scope) && (subscription.Scope != InterestScope.NearestOfDomain || HasWord(_queueGroups, ClusterPeer.DomainGroup));
 
     private static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
     {

@@ -132,9 +132,10 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
 
     /// <summary>
     /// The name under which a peer hears of these subscriptions apart from others on the same subject: their leaf cluster on a route, and
-    /// <see cref="LeafPeer.ServiceGroup"/> for the parts of this server. Null for none.
+    /// <see cref="LeafPeer.ServiceGroup"/> or <see cref="ClusterPeer.DomainGroup"/> for the parts of this server. Null for none.
     /// </summary>
     public byte[]? LabelFor(Peer listener) => listener.TakesInterestByOrigin ? Origin
+        : Scope == InterestScope.NearestOfDomain ? ClusterPeer.DomainGroup
         : listener.IsHub && Scope is InterestScope.ThisServer or InterestScope.OwnClients ? ((LeafPeer)listener).ServiceGroup
         : null;
 }

@@ -75,6 +75,9 @@ public sealed class InternalPublisher
     /// <summary>Flushes every connection that got a message, once each.</summary>
     public void Flush() => _dispatcher.Flush();
 
+    /// <summary>Leaves the flush to the thread pool, so that the messages that follow at once share its write.</summary>
+    public void FlushSoon() => _dispatcher.FlushSoon();
+
     private static PublishedMessage Measure(scoped in PublishedMessage unmeasured, Span<byte> digits)
     {
         Utf8Formatter.TryFormat(unmeasured.Headers.Length + unmeasured.Payload.Length, digits, out var totalCount);

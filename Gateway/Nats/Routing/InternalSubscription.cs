@@ -23,6 +23,9 @@ public sealed class InternalSubscription : Subscription
     /// <summary>Which clients' messages the subscription takes.</summary>
     public InterestScope Scope { get; }
 
+    /// <summary>Whether it takes no message but those that come from other clusters.</summary>
+    internal bool IsOfLines => Scope is InterestScope.LinesAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
+
     /// <summary>Whether it also gets what its account imports as streams. Only for one that <see cref="SubjectRouter.Replace"/> adds.</summary>
     public bool TakesImports { get; init; }
 
@@ -107,4 +110,13 @@ public enum InterestScope
 
     /// <summary>Messages of this server's own clients, and no others.</summary>
     Local,
+
+    /// <summary>Messages that enter this server from another cluster of the super-cluster, and no others. The same holds for the next two.</summary>
+    LinesAlone,
+
+    /// <summary>Messages of the clusters that have another JetStream, or none. The others find a stream by their directory.</summary>
+    OtherDomains,
+
+    /// <summary>The same as a member of a queue group, so that only one of the clusters with this server's JetStream gets a message.</summary>
+    NearestOfDomain,
 }

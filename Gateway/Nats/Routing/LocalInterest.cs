@@ -71,7 +71,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
                 foreach (var interest in table.All)
                 {
                     Tell(peer, account, table, interest, label: null, delta: null);
-                    foreach (var label in hasLeaves ? table.LabelsFor(peer, interest) : [])
+                    foreach (var label in hasLeaves || peer is ClusterPeer ? table.LabelsFor(peer, interest) : [])
                     {
                         Tell(peer, account, table, interest, label, delta: null);
                     }
@@ -261,7 +261,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
 
         if (peer is ClusterPeer cluster)
         {
-            return cluster.Fence.KeptOut.Cover(subject) ? null : RouteWriter.InterestLine(account, subject, queueGroup, Math.Min(weight, 1));
+            return cluster.Fence.KeptOut.Cover(subject) ? null : RouteWriter.InterestLine(account, subject, label ?? queueGroup, Math.Min(weight, 1));
         }
 
         return peer.Rules?.Publish.Allow(subject) is false ? null

@@ -50,6 +50,13 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         _flushOwed.Clear();
     }
 
+    /// <inheritdoc cref="InternalPublisher.FlushSoon"/>
+    public void FlushSoon()
+    {
+        _flushOwed.ForEach(static connection => connection.Outbound.FlushSoon());
+        _flushOwed.Clear();
+    }
+
     /// <summary>Tells the internal subscribers that got messages since the last call that the read is over.</summary>
     public void CompleteRead(IPublisher publisher)
     {

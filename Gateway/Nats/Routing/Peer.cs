@@ -100,8 +100,9 @@ public abstract class Peer : Connection
     internal bool IsIn(InterestScope scope) => scope switch
     {
         InterestScope.Cluster => true,
-        InterestScope.OtherClusters => Kind == ConnectionKind.SuperCluster,
         InterestScope.Local => false,
+        InterestScope.OtherClusters or InterestScope.LinesAlone => Kind == ConnectionKind.SuperCluster,
+        InterestScope.OtherDomains or InterestScope.NearestOfDomain => this is ClusterPeer { Terms.SharesJetStream: false },
         _ when Kind == ConnectionKind.SuperCluster => false,
         InterestScope.Expected => IsForeign,
         InterestScope.OwnClients or InterestScope.Unannounced => Kind == ConnectionKind.Leaf && IsServed,

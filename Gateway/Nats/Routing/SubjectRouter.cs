@@ -158,8 +158,8 @@ public sealed class SubjectRouter
     }
 
     /// <summary>Subscribes to subjects that are another name for those without their first <paramref name="prefixBytes"/> bytes.</summary>
-    public InternalSubscription Alias(string subject, int prefixBytes) =>
-        Subscribe(Encoding.UTF8.GetBytes(subject), new SubjectAlias(prefixBytes), InterestScope.OwnClients);
+    public InternalSubscription Alias(string subject, int prefixBytes, InterestScope scope = InterestScope.OwnClients) =>
+        Subscribe(Encoding.UTF8.GetBytes(subject), new SubjectAlias(prefixBytes), scope);
 
     /// <summary>Sets the account's mappings; null for none. Leaves hear of their subjects, which are mapped here. One thread at a time.</summary>
     internal void Map(SubjectMappings? mappings)

@@ -70,6 +70,9 @@ public sealed record JetStreamLimits
 
     /// <summary>The only cluster on which streams can be placed. Not a setting; null if it has no name.</summary>
     public string? ClusterName { get; init; }
+
+    /// <summary>Whether streams can be placed in other clusters too. Not a setting.</summary>
+    public bool IsInSuperCluster { get; init; }
 }
 
 /// <summary>Limits for the atomic and fast batches that are open at one server (<c>jetstream { limits { batch { } } }</c>).</summary>

@@ -26,6 +26,9 @@ public sealed class SurfaceTests
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",
         "DashboardViewer", "ServerIdentity",
 
+        // Other clusters.
+        "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "SuperClusterMesh",
+
         // Store and forward.
         "ForwardOptions", "HubLine", "HubLines", "LeafOptions", "LeafRemote", "UplinkOptions",
 

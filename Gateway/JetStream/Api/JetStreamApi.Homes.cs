@@ -1,0 +1,209 @@
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.JetStream.SuperClusters;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>
+/// In a super-cluster: finds the cluster that answers a request. One with an answer in JSON is a call to that cluster, so that its silence becomes an error.
+/// Pulls, acks and direct gets go there as messages, and their answers straight to the client.
+/// </summary>
+internal sealed partial class JetStreamApi
+{
+    public const string ForwardVerb = "JS_API";
+
+    /// <summary>Less than the five seconds that clients wait for an answer.</summary>
+    public static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(4.5);
+
+    /// <summary>The receivers of what other clusters send, by the number of clusters that it has passed.</summary>
+    private readonly (Requests Requests, Acks Acks, Transfers Transfers)[] _arrivals = [];
+
+    /// <summary>Null without a super-cluster.</summary>
+    public MergedLists? Lists { get; }
+
+    private SuperCluster? SuperCluster => Streams.Account.SuperCluster;
+
+    /// <summary>Answers a request that a client has made in another cluster.</summary>
+    public async Task<byte[]> AnswerAsync(ForwardedRequest request)
+    {
+        var early = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var call = new ApiCall(request.Subject, request.Body, () => request.Client) { Hops = request.Hops, IsAudited = request.IsAudited };
+        var handled = HandleAsync(call with { Answer = answer => early.TrySetResult(answer) }, replyTo: "");
+        await Task.WhenAny(early.Task, handled);
+        return early.Task.IsCompleted ? await early.Task : (await handled)?.Body ?? [];
+    }
+
+    /// <summary>The receiver of a pull, an ack, a direct get or a message of a backup from another cluster; null for any other subject.</summary>
+    public IInternalSubscriber? FindReceiver(ReadOnlySpan<byte> subject, int hops) =>
+        subject.StartsWith("$JS.ACK."u8) ? _arrivals[hops].Acks
+        : subject.StartsWith("$JS.API."u8) ? _arrivals[hops].Requests
+        : subject.StartsWith("$JS.SNAPSHOT."u8) ? _arrivals[hops].Transfers
+        : null;
+
+    /// <summary>Whether a cluster has refused a new stream for lack of suitable servers.</summary>
+    private static bool LacksServers(ApiReply? answer) =>
+        ErrorCodeOf(answer) is var code && (code == ApiErrors.ClusterNoPeers.ErrorCode || code == ApiErrors.StreamReplicasNotSupported.ErrorCode);
+
+    private static int ErrorCodeOf(ApiReply? answer) =>
+        answer is { Headers.IsEmpty: true, Body: var body } && ApiAnswer.IsRefusal(body) && ApiJson.TryRead<RemotePubAck>(body, out var refusal)
+            ? refusal.Error?.ErrorCode ?? 0
+            : 0;
+
+    /// <summary>Takes the requests and acks for this domain from clusters that have another JetStream. Each goes to one of this domain's clusters.</summary>
+    private void OfferToOtherDomains(StreamingService service, string prefix)
+    {
+        const InterestScope Scope = InterestScope.NearestOfDomain;
+        service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), Scope, _router);
+        service.Keep($"$JS.ACK.{_domain}.>", new Acks(this), scope: Scope, router: _router);
+        Array.ForEach(BucketSubjects, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix), Scope)));
+    }
+
+    private string? FindHome(string stream) => Streams.Account.FindHome(stream);
+
+    private bool IsUnknown(string stream) => FindHome(stream) is null && Streams.Account.FindInCatalog(stream) is null;
+
+    private bool TrySend(string home, in PublishedMessage message, int hops) =>
+        hops < HomeAddress.MaxHops && SuperCluster!.Calls.TrySend(home, Replies, message, HomeAddress.OfRequest(hops + 1));
+
+    private async Task<ApiReply?> RouteAsync(SuperCluster cluster, ApiSubject request, ApiCall call, string replyTo)
+    {
+        if (!cluster.Introduced.IsCompleted && IsUnknown(request.Stream))
+        {
+            await cluster.Introduced;
+        }
+
+        try
+        {
+            switch (request.Operation)
+            {
+                case ApiOperation.ConsumerMsgNext:
+                    return FindHome(request.Stream) is { } home ? Send(home, call, replyTo) : await HandleHereAsync(request, call, replyTo);
+                case ApiOperation.DirectGet:
+                    return FindHome(request.Stream) is not { } origin || await _gets.HasStreamAsync(request.Stream)
+                        ? await HandleHereAsync(request, call, replyTo)
+                        : Send(call.Hops > 0 ? origin : FindNearestCopy(cluster, request.Stream, origin), call, replyTo);
+                case ApiOperation.StreamNames or ApiOperation.StreamList when replyTo.Length > 0 && Check(call, request.Operation) is null:
+                    var page = ApiJson.Read<PageRequest>(call.Body);
+                    var list = request.Operation == ApiOperation.StreamNames ? Lists!.ListNamesAsync(page) : Lists!.ListAsync(page);
+                    return Conclude(call, ApiAnswer.Write(request.Operation, await list));
+                case ApiOperation.StreamCreate or ApiOperation.StreamRestore
+                    when call.Hops == 0 && FindHome(request.Stream) is null && Check(call, request.Operation) is null:
+                    return await PlaceAsync(cluster, request, call, replyTo);
+                case ApiOperation.StreamInfo when call.Hops == 0:
+                    return new ApiReply(default, Lists!.AddAlternates(request.Stream, (await AskHomeAsync(cluster, request, call, replyTo))!.Value.Body));
+                default:
+                    return await AskHomeAsync(cluster, request, call, replyTo);
+            }
+        }
+        catch (Exception exception)
+        {
+            return Fail(call, request.Operation, exception);
+        }
+    }
+
+    /// <summary>Sends a pull or a direct get. Clients would take an error in JSON for a message, so an absent home has no responders.</summary>
+    private ApiReply? Send(string cluster, ApiCall call, string replyTo)
+    {
+        var request = new PublishedMessage { Subject = Encoding.UTF8.GetBytes(call.Subject), ReplyTo = Encoding.UTF8.GetBytes(replyTo), Payload = call.Body };
+        return TrySend(cluster, request, call.Hops) ? null : ApiReply.Status("503");
+    }
+
+    /// <summary>The nearest other cluster that has a stream or a mirror that may answer for it. If that mirror is behind, it passes the read on.</summary>
+    private string FindNearestCopy(SuperCluster cluster, string stream, string home) =>
+        cluster.Directory.View.FindMirrors(Streams.Account.KeyOf(stream)).Where(static mirror => mirror.MirrorDirect).Select(static mirror => mirror.Home)
+            .Where(cluster.Calls.Reaches).ToList() is { Count: > 0 } mirrors
+            ? cluster.NearestFirst(mirrors.Prepend(home), static name => name).First()
+            : home;
+
+    /// <summary>A new stream goes to the cluster that it names; else to the client's or, if that lacks the servers, to the nearest that has them.</summary>
+    private async Task<ApiReply?> PlaceAsync(SuperCluster cluster, ApiSubject request, ApiCall call, string replyTo)
+    {
+        var config = request.Operation == ApiOperation.StreamCreate ? ApiJson.Read<StreamConfig>(call.Body) : ApiJson.Read<RestoreRequest>(call.Body).Config;
+        if (DirectoryEntry.IsRegional(request.Stream) || await Streams.FindAsync(request.Stream) is not null)
+        {
+            return await AskHomeAsync(cluster, request, call, replyTo);
+        }
+
+        if (config.Placement?.Cluster is { } named)
+        {
+            return cluster.Calls.Knows(named) ? await ForwardAsync(cluster, named, request, call) : await AskHomeAsync(cluster, request, call, replyTo);
+        }
+
+        var own = await AskHomeAsync(cluster, request, call, replyTo);
+        foreach (var other in LacksServers(own) ? cluster.Calls.InReach.ToList() : [])
+        {
+            if (await ForwardAsync(cluster, other, request, call) is var answer && !LacksServers(answer))
+            {
+                return answer;
+            }
+        }
+
+        return own;
+    }
+
+    private async Task<ApiReply?> AskHomeAsync(SuperCluster cluster, ApiSubject request, ApiCall call, string replyTo)
+    {
+        if (request is { Stream.Length: > 0, Operation: not ApiOperation.StreamCreate } && IsUnknown(request.Stream))
+        {
+            // Another server of this cluster may have heard of the stream a moment ago.
+            await cluster.Stored.CatchUpAsync();
+        }
+
+        if (FindHome(request.Stream) is { } home)
+        {
+            return await ForwardAsync(cluster, home, request, call);
+        }
+
+        // The stream may have left meanwhile, or another cluster may have been first to create it.
+        var answer = await HandleHereAsync(request, call, replyTo);
+        return ErrorCodeOf(answer) is var code && (code == ApiErrors.StreamNotFound.ErrorCode || code == ApiErrors.StreamNameExist.ErrorCode)
+            && FindHome(request.Stream) is { } other ? await ForwardAsync(cluster, other, request, call) : answer;
+    }
+
+    /// <summary>The cluster that answers also counts and audits the request.</summary>
+    private async Task<ApiReply> ForwardAsync(SuperCluster cluster, string home, ApiSubject request, ApiCall call)
+    {
+        var forwarded = new ForwardedRequest(_account, call.Subject, call.Body, call.DescribeClient(), call.Hops + 1, call.IsAudited);
+        if (call.Hops >= HomeAddress.MaxHops
+            || await cluster.Calls.CallAsync(home, ForwardVerb, DirectoryJson.Write(forwarded), ForwardTimeout) is not { } answer)
+        {
+            return Conclude(call, ApiAnswer.Refuse(request.Operation, ApiErrors.HomeNotAvail(home)));
+        }
+
+        // The home has had this cluster store the change, and the client's next publish counts on it.
+        if (request.Operation is ApiOperation.StreamCreate or ApiOperation.StreamUpdate or ApiOperation.StreamDelete && !ApiAnswer.IsRefusal(answer))
+        {
+            await cluster.Stored.CatchUpAsync();
+        }
+
+        return new ApiReply(default, answer);
+    }
+
+    /// <summary>Takes the acks of a backup's chunks and the chunks of a restore, or sends them to the cluster that waits for them.</summary>
+    private sealed class Transfers(JetStreamApi api, int hops) : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message)
+        {
+            var isChunk = message.Subject.StartsWith("$JS.SNAPSHOT.RESTORE."u8);
+            var home = api.SuperCluster is not { } cluster
+                || Encoding.UTF8.GetString(message.Subject).Split('.') is not [_, _, _, var stream, var id, ..] ? null
+                : isChunk ? cluster.Calls.InReach.FirstOrDefault(other => id.EndsWith(StreamRestores.MarkOf(other), StringComparison.Ordinal))
+                : api.FindHome(stream);
+            if (home is null || !api.TrySend(home, message, hops))
+            {
+                (isChunk ? api._restores : (IInternalSubscriber)api._snapshots).OnMessage(message);
+            }
+        }
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush: each message is handled on arrival.
+        }
+    }
+}

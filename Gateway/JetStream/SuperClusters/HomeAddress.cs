@@ -1,0 +1,28 @@
+using System.Text;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>
+/// The address of a message for a stream's home: a letter for its kind, a digit for the clusters that it has passed, and for a publish the stream's key.
+/// </summary>
+internal static class HomeAddress
+{
+    /// <summary>A message is passed on by a cluster that is not the home any more, but two that disagree must not do so for ever.</summary>
+    public const int MaxHops = 3;
+
+    private static readonly byte[][] OfRequests = [.. Enumerable.Range(0, MaxHops + 1).Select(static hops => new[] { (byte)'R', (byte)('0' + hops) })];
+
+    public static byte[] OfPublish(string key, int hops) => [(byte)'P', (byte)('0' + hops), .. Encoding.UTF8.GetBytes(key)];
+
+    /// <summary>The address of pulls, acks, direct gets and the messages of backups, whose subjects say what they are for.</summary>
+    public static byte[] OfRequest(int hops) => OfRequests[hops];
+
+    /// <summary>Reads an address; the key is empty for a request.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> address, out int hops, out ReadOnlySpan<byte> key)
+    {
+        var isValid = address is [(byte)'P', _, _, ..] or [(byte)'R', _] && address[1] - '0' is >= 1 and <= MaxHops;
+        hops = isValid ? address[1] - '0' : 0;
+        key = isValid ? address[2..] : default;
+        return isValid;
+    }
+}

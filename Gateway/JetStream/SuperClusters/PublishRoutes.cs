@@ -1,0 +1,153 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>
+/// Subscribes to the subjects of the streams that this cluster does not serve, and sends each publish to the stream's home. The client's server chooses one
+/// home, where interest would bring a message to every cluster that claims its subject. Changed under the directory's lock; read on any thread.
+/// </summary>
+internal sealed class PublishRoutes(string own, AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain)
+{
+    private readonly ConcurrentDictionary<string, Route> _routes = new(StringComparer.Ordinal);
+
+    /// <summary>Finds the receiver of publishes for a stream that has this cluster as its home, but is not served yet. Without one they are refused.</summary>
+    public Func<string, IInternalSubscriber?>? Arrivals { get; set; }
+
+    /// <summary>The entry of a stream that this cluster does not serve; null for one that it serves, or that does not exist.</summary>
+    public DirectoryEntry? Find(string key) => _routes.GetValueOrDefault(key)?.Entry;
+
+    /// <summary>Sends a publish to a stream in another cluster, which acknowledges it to its reply subject. False if that cluster is out of reach.</summary>
+    public bool TrySend(string cluster, SubjectRouter account, string key, in PublishedMessage message) =>
+        calls.TrySend(cluster, _routes.GetValueOrDefault(key)?.Replies ?? new InternalPublishers(account), message, HomeAddress.OfPublish(key, hops: 1));
+
+    /// <summary>The receiver of a publish that has come from another cluster for a stream that is not served here; null if there is no such stream.</summary>
+    public IInternalSubscriber? FindOnward(string key, int hops) => _routes.GetValueOrDefault(key)?.Senders[hops];
+
+    /// <summary>Follows a change of the directory.</summary>
+    public void Follow(DirectoryView view, Func<string, bool> isServed)
+    {
+        foreach (var entry in view.Chosen.Where(entry => !isServed(entry.Key)))
+        {
+            Swap(entry.Key, entry, accounts.GetOrAdd(entry.Account).Router, [], []);
+            _routes[entry.Key].Preferred = [.. view.FindPreferredSubjects(entry.Key).Select(Encoding.UTF8.GetBytes)];
+        }
+
+        foreach (var (key, route) in _routes.Where(route => view.Find(route.Key) is null))
+        {
+            Swap(key, entry: null, route.Router, [], []);
+        }
+    }
+
+    /// <summary>Sets or ends the route of a stream, in one step with a change of its own subscriptions: no publish goes both ways, or neither.</summary>
+    public void Swap(
+        string key, DirectoryEntry? entry, SubjectRouter router, IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
+    {
+        var known = _routes.GetValueOrDefault(key);
+        if (known is not null && known.Router != router)
+        {
+            // The stream's account was deleted and created again.
+            known.Router.Replace(known.Subscriptions, []);
+            known = null;
+        }
+
+        var route = entry is null ? null : known is not null && known.Entry.Subjects.SequenceEqual(entry.Subjects) ? known : new Route(this, entry, router);
+        if (route is not null)
+        {
+            route.Entry = entry!;
+            _routes[key] = route;
+        }
+
+        if (route != known || former.Count + added.Count > 0)
+        {
+            var (ended, begun) = route == known ? (null, null) : (known?.Subscriptions, route?.Subscriptions);
+            router.Replace([.. former, .. ended ?? []], [.. added, .. begun ?? []]);
+        }
+
+        if (route is null)
+        {
+            _routes.TryRemove(key, out _);
+        }
+    }
+
+    private void HoldBack(Route route, IPublisher publisher) => calls.HoldBack(publisher, route.Entry.Home);
+
+    private void Send(Route route, in PublishedMessage message, byte[]? address)
+    {
+        var entry = route.Entry;
+        if (entry.Home == own && Arrivals?.Invoke(entry.Key) is { } holder)
+        {
+            holder.OnMessage(message);
+        }
+        else if (address is null || !calls.TrySend(entry.Home, route.Replies, message, address))
+        {
+            (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
+            if (entry.NoAck || message.ReplyTo.IsEmpty)
+            {
+                var channel = new ChannelName(ChannelKey.PrefixOf(entry.Account) + ChannelName.StreamMark + entry.Name);
+                backlog.CountRefused(channel, 1, $"its cluster {entry.Home} is out of reach");
+            }
+            else
+            {
+                route.Replies.Send(message.ReplyTo, replyTo: [], new PubAck(entry.Name, domain).Refuse(ApiErrors.HomeNotAvail(entry.Home)));
+            }
+        }
+    }
+
+    private sealed class Route
+    {
+        public volatile DirectoryEntry Entry;
+
+        /// <summary>Subjects whose messages another stream takes.</summary>
+        public volatile byte[][] Preferred = [];
+
+        public Route(PublishRoutes routes, DirectoryEntry entry, SubjectRouter router)
+        {
+            (Entry, Router, Replies) = (entry, router, new InternalPublishers(router));
+            Senders = [.. Enumerable.Range(0, HomeAddress.MaxHops + 1).Select(hops => new Sender(routes, this, hops))];
+            Subscriptions =
+            [
+                .. entry.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
+                    new InternalSubscription(Encoding.UTF8.GetBytes(subject), Senders[0], predicate: null, InterestScope.ThisServer) { TakesImports = true }),
+            ];
+        }
+
+        public SubjectRouter Router { get; }
+
+        public InternalPublishers Replies { get; }
+
+        /// <summary>By the number of clusters that a message has passed.</summary>
+        public Sender[] Senders { get; }
+
+        public InternalSubscription[] Subscriptions { get; }
+    }
+
+    private sealed class Sender(PublishRoutes routes, Route route, int hops) : IInternalSubscriber
+    {
+        private readonly byte[]? _address = hops < HomeAddress.MaxHops ? HomeAddress.OfPublish(route.Entry.Key, hops + 1) : null;
+
+        public bool IsReceiver => true;
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            foreach (var subject in hops == 0 ? route.Preferred : [])
+            {
+                if (Wildcards.Matches(subject, message.Subject))
+                {
+                    return;
+                }
+            }
+
+            routes.Send(route, message, _address);
+        }
+
+        public void OnReadCompleted(IPublisher publisher) => routes.HoldBack(route, publisher);
+    }
+}

@@ -1,0 +1,52 @@
+using System.Text;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>Asks the other clusters what an account stores there. One that does not answer counts with its last answer, or else with its list.</summary>
+internal sealed class RemoteUsage
+{
+    private const string Verb = "JS_USAGE";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    private readonly StreamDirectory _directory;
+    private readonly HomeCalls _calls;
+    private readonly RecentlyUsed<(string Account, string Cluster), Answer> _answers;
+
+    public RemoteUsage(StreamDirectory directory, HomeCalls calls, IGrainFactory grains, TimeProvider time)
+    {
+        (_directory, _calls) = (directory, calls);
+        _answers = new(time) { MayGo = answer => !directory.View.FindElsewhere(answer.Account).Any(entry => entry.Home == answer.Cluster) };
+        calls.Handle(Verb, async (_, account) =>
+            DirectoryJson.Write(await grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(Encoding.UTF8.GetString(account))));
+    }
+
+    /// <summary>Costs no call for an account whose streams are all in this cluster.</summary>
+    public async Task<AccountUsage[]> SumAsync(string account) =>
+    [
+        .. (await Task.WhenAll(_directory.View.FindElsewhere(account).GroupBy(static entry => entry.Home, StringComparer.Ordinal)
+            .Select(listed => AskAsync(account, listed.Key, listed)))).SelectMany(static usages => usages),
+    ];
+
+    private async Task<AccountUsage[]> AskAsync(string account, string cluster, IEnumerable<DirectoryEntry> listed)
+    {
+        if (await _calls.CallAsync(cluster, Verb, Encoding.UTF8.GetBytes(account), Timeout) is { } body)
+        {
+            _answers.Set((account, cluster), new Answer(account, cluster, DirectoryJson.Read<AccountUsage[]>(body)));
+        }
+
+        return _answers.TryGetValue((account, cluster), out var last) ? last.Usages :
+        [
+            .. listed.Select(static entry => new AccountUsage(entry.Replicas, Channels: 1, Consumers: 0, Bytes: 0)
+            {
+                IsInMemory = entry.IsInMemory,
+                MaxBytes = entry.MaxBytes > 0 ? entry.MaxBytes : null,
+                ReservedBytes = entry.MaxBytes,
+            }),
+        ];
+    }
+
+    private sealed record Answer(string Account, string Cluster, AccountUsage[] Usages);
+}

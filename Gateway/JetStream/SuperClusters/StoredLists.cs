@@ -1,0 +1,79 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>The lists of the other clusters, as this cluster's metadata have them. They outlive a restart in the middle of a split. Any thread.</summary>
+internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(string Cluster, int Part), Part> _parts = [];
+    private ulong _version;
+
+    /// <summary>Raised after a change, before the call that has brought it returns.</summary>
+    public Action? Changed { get; set; }
+
+    public DirectoryEntry[] Entries
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _parts.Values.SelectMany(static part => part.Entries)];
+            }
+        }
+    }
+
+    private IDirectoryGrain Grain => grains.GetGrain<IDirectoryGrain>(0);
+
+    /// <summary>The versions and digests of the parts of a cluster's list, zero for a part that was never written.</summary>
+    public (ulong Version, ulong Digest)[] Describe(string cluster)
+    {
+        lock (_gate)
+        {
+            return [.. Enumerable.Range(0, Listing.PartCount).Select(part => _parts.TryGetValue((cluster, part), out var known) ? known.Stamp : default)];
+        }
+    }
+
+    /// <summary>Takes the next change, or returns after a short wait.</summary>
+    public async Task WatchAsync(CancellationToken stopping) => Take(await Grain.WatchAsync(Volatile.Read(ref _version)).WaitAsync(stopping));
+
+    /// <summary>Takes everything that any server of this cluster has stored before this call.</summary>
+    public async Task CatchUpAsync() => Take(await LeaderCalls.RetryAsync(time, () => Grain.ReadAsync(Volatile.Read(ref _version))));
+
+    /// <summary>Replaces parts that still have the described versions; false if one had another.</summary>
+    /// <exception cref="IOException">A part is no list of streams.</exception>
+    public async Task<bool> TryPutAsync(string cluster, (ulong Version, ulong Digest)[] known, Dictionary<int, byte[]> parts)
+    {
+        foreach (var (part, content) in parts)
+        {
+            _ = part is >= 0 and < Listing.PartCount ? Listing.Read(content) : throw new IOException("a list of streams has too many parts");
+        }
+
+        var outcomes = await Task.WhenAll(parts.Select(part =>
+            LeaderCalls.RetryAsync(time, () => Grain.PutAsync(new DirectoryRow(cluster, part.Key, known[part.Key].Version, part.Value)))));
+        await (parts.Count > 0 ? CatchUpAsync() : Task.CompletedTask);
+        return !outcomes.Contains(false);
+    }
+
+    private void Take(DirectoryRow[] rows)
+    {
+        lock (_gate)
+        {
+            var news = Array.FindAll(rows, row => row.Version > _version);
+            foreach (var row in news)
+            {
+                _parts[(row.Cluster, row.Part)] = new Part((row.Version, Listing.DigestOf(row.Content)), Listing.Read(row.Content));
+            }
+
+            if (news.Length > 0)
+            {
+                // Under the lock, so that a caller that finds nothing new has also waited for the effect of another's news.
+                Changed?.Invoke();
+                Volatile.Write(ref _version, news.Max(static row => row.Version));
+            }
+        }
+    }
+
+    private sealed record Part((ulong Version, ulong Digest) Stamp, DirectoryEntry[] Entries);
+}

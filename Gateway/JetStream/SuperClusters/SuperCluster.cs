@@ -1,0 +1,164 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Peers.SuperClusters;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>
+/// One JetStream over several clusters. Each stream has one home cluster, and the clusters share a directory of names, not a log: a cluster that is cut off
+/// keeps all of its own streams, and goes on making new ones.
+/// </summary>
+internal sealed partial class SuperCluster
+{
+    /// <summary>How often the lists are compared, for changes whose announcement was lost.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after its start a server holds requests for unknown streams, while it has yet to hear from a configured cluster.</summary>
+    private static readonly TimeSpan Introduction = TimeSpan.FromSeconds(2.5);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
+
+    private readonly TaskCompletionSource _introduced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SuperClusterMesh _mesh;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+
+    public SuperCluster(
+        SuperClusterMesh mesh, AccountTable accounts, IGrainFactory grains, PublishBacklog backlog, Func<bool> isServing, CurrentSettings settings,
+        string? domain, TimeProvider time, ILogger logger)
+    {
+        (_mesh, _time, _logger) = (mesh, time, logger);
+        Calls = new HomeCalls(mesh, isServing, settings, time);
+        Stored = new StoredLists(grains, time);
+        Exchange = new ListExchange(Name, Calls, Stored, grains, time, logger);
+        Publishes = new PublishRoutes(Name, accounts, Calls, backlog, domain);
+        Directory = new StreamDirectory(Name, Stored, Exchange, Publishes);
+        Names = new NameClaims(Directory, Exchange, Calls, grains, time);
+        Usage = new RemoteUsage(Directory, Calls, grains, time);
+    }
+
+    /// <summary>The name of this server's cluster.</summary>
+    public string Name => _mesh.Name;
+
+    public HomeCalls Calls { get; }
+
+    public StoredLists Stored { get; }
+
+    public ListExchange Exchange { get; }
+
+    public PublishRoutes Publishes { get; }
+
+    public StreamDirectory Directory { get; }
+
+    public NameClaims Names { get; }
+
+    public RemoteUsage Usage { get; }
+
+    /// <summary>Takes the updates that place a stream in another cluster. Without one they are refused.</summary>
+    public IStreamMover? Mover { get; set; }
+
+    /// <summary>Completes when the stored lists are known here.</summary>
+    public Task Loaded => _loaded.Task;
+
+    /// <summary>Completes when this server has compared its lists with the configured clusters, or has waited a moment for them.</summary>
+    public Task Introduced => _introduced.Task;
+
+    /// <summary>The cluster that has a stream which this one does not serve; null if it is served here, or does not exist.</summary>
+    public string? FindHome(string key) => Publishes.Find(key)?.Home;
+
+    /// <summary>Orders clusters by their distance: this one first, those out of reach last.</summary>
+    public IEnumerable<T> NearestFirst<T>(IEnumerable<T> items, Func<T, string> clusterOf)
+    {
+        List<string> order = [Name, .. Calls.InReach];
+        return items.OrderBy(item => (uint)order.IndexOf(clusterOf(item)));
+    }
+
+    /// <summary>Keeps the directory up to date until it is stopped. Call once the grains can be called.</summary>
+    public async Task FollowAsync(CancellationToken stopping)
+    {
+        var loops = Task.WhenAll(WatchAsync(stopping), CompareAsync(stopping), IntroduceAsync(stopping));
+        await loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (stopping.IsCancellationRequested ? Task.CompletedTask : loops);
+    }
+
+    private async Task WatchAsync(CancellationToken stopping)
+    {
+        var (hasWarned, answered) = (false, _time.GetTimestamp());
+        while (true)
+        {
+            try
+            {
+                await (Loaded.IsCompleted ? Stored.WatchAsync(stopping) : Stored.CatchUpAsync().WaitAsync(stopping));
+                _loaded.TrySetResult();
+                (hasWarned, answered) = (false, _time.GetTimestamp());
+            }
+            catch (Exception exception) when (!stopping.IsCancellationRequested)
+            {
+                // Keep trying whatever failed, or new streams of other clusters would stay unknown. One warning per outage is enough.
+                if (!hasWarned && _time.GetElapsedTime(answered) > QuietTime)
+                {
+                    hasWarned = true;
+                    LogNotFollowed(exception);
+                }
+
+                await Task.Delay(Pause, _time, stopping);
+            }
+
+            stopping.ThrowIfCancellationRequested();
+        }
+    }
+
+    private async Task CompareAsync(CancellationToken stopping)
+    {
+        await Loaded.WaitAsync(stopping);
+        _mesh.Changed += Compare;
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(Interval, _time, stopping);
+                Compare();
+            }
+        }
+        finally
+        {
+            _mesh.Changed -= Compare;
+        }
+
+        void Compare() => _ = CompareAllAsync();
+    }
+
+    /// <summary>Programs start with their servers, and create their streams at once in every region.</summary>
+    private async Task IntroduceAsync(CancellationToken stopping)
+    {
+        using var deadline = new CancellationTokenSource(Introduction, _time);
+        await using var late = deadline.Token.Register(() => _introduced.TrySetResult());
+        await Loaded.WaitAsync(stopping);
+        while (!Introduced.IsCompleted && (Calls.AreSomeUnmet || (await CompareAllAsync().WaitAsync(stopping)).Contains(false)))
+        {
+            await Task.Delay(Pause, _time, stopping);
+        }
+
+        _introduced.TrySetResult();
+    }
+
+    private Task<bool[]> CompareAllAsync() => Task.WhenAll(Calls.InReach.Select(cluster => Exchange.CompareAsync(cluster, isExact: false)));
+
+    [LoggerMessage(3302, LogLevel.Warning, "Reading the stored streams of other clusters failed, retrying")]
+    private partial void LogNotFollowed(Exception exception);
+}
+
+/// <summary>Moves streams to other clusters.</summary>
+internal interface IStreamMover
+{
+    /// <summary>Answers an update, which has passed all rules, that places a stream of this cluster in another one that is in reach.</summary>
+    Task<object> MoveAsync(string account, StreamSettings stream, StreamConfig config, string cluster);
+}
