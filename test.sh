@@ -2,8 +2,9 @@
 # Tests the sources as they stand. The last line sums up, "N passed, N failed"; the exit code is 0 only if nothing failed.
 #
 #   ./test.sh                            quick, after every change: unit tests, released stores, seeds of the simulation, a server with two clients
-#   ./test.sh all                        all that must hold before a change lands, as CI runs it
-#   ./test.sh long                       what takes longer still
+#   ./test.sh all                        all that must hold before a change lands, within a quarter of an hour on two cores
+#   ./test.sh extended                   the tests of single features that need processes of their own
+#   ./test.sh long                       those, and what takes longer still
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
 set -uo pipefail
 cd "$(dirname "$0")"
@@ -15,7 +16,6 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 TESTINGPLATFORM_TELEMETRY_O
 readonly CONFIGURATION=Release
 readonly CLIENTS=tests/Conformance/Clients # Has the lock file of the clients from npm.
 readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants them: ten seconds.
-readonly PATIENT="Simulation Mutants"      # Suites that mind no other load.
 readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the tests alone.
 export PATH="$PATH:$TOOLS/bin:$TOOLS/s3/bin"
 readonly STAGE="${1:-quick}"
@@ -24,7 +24,7 @@ readonly WORK
 suite_timeout=900 # Seconds; what hangs has failed like anything else.
 passed=0 failed=0 skipped=0
 times=()    # What took a second or more, and how long.
-patient=""  # Process that runs these beside the others.
+beside=""   # Process that runs the simulation beside the other suites.
 
 end_jobs() {
   kill $(jobs -p) 2>/dev/null
@@ -95,7 +95,15 @@ finish() {
   exit "$((failed > 0))"
 }
 
-build() { dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary; }
+# The compiler would spend a third of its time on optimizing its own methods, most of which it needs a few hundred times.
+build() { DOTNET_TC_CallCountThreshold=0x800 dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary; }
+
+# The solution leaves out the mutants, which are the core compiled once more. This only checks that their faults still fit its sources.
+weave() {
+  local projects
+  read -ra projects < <(sed -n 's:.*<WovenProjects>\(.*\)</WovenProjects>.*:\1:p' tests/Mutants/Mutants.csproj)
+  dotnet "tests/Mutants/Weaver/bin/$CONFIGURATION/net10.0/Bayou.Weaver.dll" tests/Mutants/Faults . "$WORK/woven" "${projects[@]}"
+}
 
 # install <Debian package...>. What cannot be had is named, and its tests are skipped and say so.
 install() {
@@ -114,18 +122,28 @@ install() {
   done
 }
 
-# What some suites compare with or look through.
+# install_programs [program...]: what the suites of every stage compare with or look through, and these.
 install_programs() {
   local program missing=()
-  for program in nats-server strace gcc chromium npm faketime pgbouncer mosquitto; do has "$program" || missing+=("$program"); done
+  for program in nats-server strace gcc npm mosquitto "$@"; do has "$program" || missing+=("$program"); done
   has mosquitto_pub || missing+=(mosquitto-clients)
-  has ip || missing+=(iproute2)
   [[ -e /usr/include/nats/nats.h ]] || missing+=(libnats-dev)
-  [[ -e /usr/include/fuse3/fuse.h ]] || missing+=(fuse3 libfuse3-dev)
-  compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || missing+=(postgresql)
   install "${missing[@]}"
-  install_helm || printf 'helm cannot be had; the tests of the chart are skipped.\n'
   install_node_packages || printf 'npm cannot install the clients in JavaScript; their tests are skipped.\n'
+}
+
+install_extended() {
+  install_programs "$@"
+  compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || install postgresql
+  install_helm || printf 'helm cannot be had; the tests of the chart are skipped.\n'
+}
+
+install_long() {
+  install_extended chromium faketime pgbouncer
+  has ip || install iproute2
+  [[ -e /usr/include/fuse3/fuse.h ]] || install fuse3 libfuse3-dev
+  install_emulator
+  install_s3 || printf 'SeaweedFS cannot be had; the test of backups to S3 is skipped.\n'
 }
 
 # Debian has no package of it.
@@ -247,11 +265,11 @@ has_servers() { [[ "$1" != Packages ]] && grep -rqwE 'ServerProcess|RunningServe
 
 # run_suites [option of the runner...]: all of them, one after the other, since some have limits of half a second. Where tests
 # wait for servers most of the time, there is room for more of them; but not for more clusters, whose servers give each other up
-# when they get no processor. Those of PATIENT are left out while they run beside the others.
+# when they get no processor. While the simulation runs beside the others it is left out, and so are the mutants.
 run_suites() {
   local name threads
   for name in $(suites); do
-    [[ -z "$patient" || " $PATIENT " != *" $name "* ]] || continue
+    [[ -z "$beside" || ("$name" != Simulation && "$name" != Mutants) ]] || continue
     threads=1x
     if [[ "$name" != Cluster ]] && has_servers "$name"; then threads=2x; fi
     run_suite "$name" -maxThreads "$threads" "$@"
@@ -268,30 +286,25 @@ suites() {
 # Whole clusters on virtual machines, a run for each seed. Fails if a run does, or if something that runs are there for never happened.
 simulate() { limited dotnet "$(program_of Simulation).dll" run --first-seed "${BAYOU_SEED:-1}" --seeds "$1"; }
 
-# run_patient [option of the runner...]: with what the others leave of the processors.
-run_patient() {
-  local name
+# run_beside [option of the runner...]: the simulation minds no other load, so it gets what the other suites leave of the processors.
+run_beside() {
   trap end_jobs EXIT
   trap exit TERM
   renice -n 10 -p "$BASHPID" >/dev/null
   simulate 200
   printf '%d' $? >"$WORK/seeds.status"
-  for name in $PATIENT; do
-    run_program "$name" "$@" >"$WORK/$name.out" 2>&1
-    printf '%d' $? >"$WORK/$name.status"
-  done
+  run_program Simulation "$@" >"$WORK/Simulation.out" 2>&1
 }
 
-# Waits for the end of run_patient, and counts its suites.
-finish_patient() {
-  local name
-  wait "$patient"
+# Waits for the end of run_beside, and counts its tests.
+finish_beside() {
+  local status
+  wait "$beside"
+  status=$?
   check "Simulation: 200 seeds" show_seeds
-  for name in $PATIENT; do
-    say "$name"
-    cat "$WORK/$name.out"
-    tally "$name" "$(<"$WORK/$name.status")"
-  done
+  say Simulation
+  cat "$WORK/Simulation.out"
+  tally Simulation "$status"
 }
 
 show_seeds() { cat "$WORK/seeds.log" && return "$(<"$WORK/seeds.status")"; }
@@ -322,7 +335,7 @@ read_durable_back() { (cd "$CLIENTS" && node streaming.mjs closes_and_resumes_a_
 
 quick() {
   check "Build" build Solution.sln '-t:tests\Unit;tests\Simulation;tests\Process' || finish
-  run_suite Unit -trait- Stage=long -trait- Kind=Process # Those start other programs.
+  run_suite Unit -trait- Stage=long -trait- Stage=extended -trait- Kind=Process # Those start other programs.
   run_suite Process -class '*.ReleasedStoreTests'
   check "Simulation: 200 seeds" simulate_quietly 200
   check "Server" start_server || return
@@ -341,12 +354,13 @@ all() {
   install_programs &
   installing=$!
   check "Build" build Solution.sln || finish
+  check "The mutants fit the sources" weave
   wait "$installing"
   publish_server
-  run_patient -trait- Stage=long >"$WORK/seeds.log" 2>&1 &
-  patient=$!
-  run_suites -trait- Stage=long
-  finish_patient
+  run_beside -trait- Stage=long -trait- Stage=extended >"$WORK/seeds.log" 2>&1 &
+  beside=$!
+  run_suites -trait- Stage=long -trait- Stage=extended
+  finish_beside
   if check "Server" start_server; then
     for scenario in pub pubsub request stan-pub stan-consume stan-group stan-replay; do check "Load: $scenario" load "$scenario"; done
   fi
@@ -354,13 +368,18 @@ all() {
   git ls-files -z '*.cs' | xargs -0 wc -l | sort -rn | sed -n 2,11p
 }
 
+extended() {
+  install_extended
+  check "Build" build Solution.sln || finish
+  check "Build of the mutants" build tests/Mutants || finish
+  publish_server
+  run_suites -trait Stage=extended -trait- Stage=long
+}
+
 long() {
   suite_timeout=3600
-  install_programs
-  install_emulator
-  install_s3 || printf 'SeaweedFS cannot be had; the test of backups to S3 is skipped.\n'
-  check "Build" build Solution.sln || finish
-  publish_server
+  install_long
+  extended
   export BAYOU_PROPERTY_CASES="${BAYOU_PROPERTY_CASES:-100000}" BAYOU_KILL_ROUNDS="${BAYOU_KILL_ROUNDS:-50}"
   export BAYOU_SEED="${BAYOU_SEED:-$((RANDOM * 32768 + RANDOM))}"
   say "BAYOU_SEED=$BAYOU_SEED repeats this run"
@@ -372,7 +391,7 @@ long() {
   check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"
 }
 
-# one_suite <suite> [class] [option...]. What is named is run whatever its stage; a whole suite is run as in "all".
+# one_suite <suite> [class] [option...]. What is named is run whatever its stage; a whole suite is run without its long tests.
 one_suite() {
   local name=$1
   shift
@@ -391,10 +410,10 @@ if ! has dotnet; then
   exit 1
 fi
 case "$STAGE" in
-  quick | all | long) "$STAGE" ;;
+  quick | all | extended | long) "$STAGE" ;;
   *)
     if [[ ! -f "tests/$STAGE/$STAGE.csproj" ]]; then
-      printf 'There is no suite %s. Allowed: quick, all, long, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
+      printf 'There is no suite %s. Allowed: quick, all, extended, long, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
       exit 1
     fi
     one_suite "$@"

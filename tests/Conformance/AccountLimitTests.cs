@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Conformance;
 
 /// <summary>Limits of what tenants take of a server, beside nats-server where it has such limits.</summary>
+[Trait("Stage", "extended")]
 public sealed class AccountLimitTests
 {
     private const string Accounts =

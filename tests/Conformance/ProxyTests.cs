@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.Conformance;
 
 /// <summary>Clients behind a load balancer with the PROXY protocol, and behind a trusted proxy.</summary>
+[Trait("Stage", "extended")]
 public sealed class ProxyTests
 {
     private const string Violation = "-ERR 'Authorization Violation'\r\n";

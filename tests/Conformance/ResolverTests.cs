@@ -23,6 +23,7 @@ public sealed class ResolverTests : IDisposable
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
+    [Trait("Stage", "extended")]
     public async Task AccountsByUrl_AreFetchedWhenTheyAreNeeded_AndAgainWhenTheyHaveExpired(ServerKind kind)
     {
         using var stranger = new TestUserKey(PrefixByte.Account);
@@ -65,6 +66,7 @@ public sealed class ResolverTests : IDisposable
     [InlineData("verify: true, ca_file: \"{0}\"", true)]
     [InlineData("min_version: \"1.3\", timeout: 5, ca_file: \"{0}\"", true)]
     [InlineData("ca_file: \"{0}\", pinned_certs: [ \"0000000000000000000000000000000000000000000000000000000000000000\" ]", false)]
+    [Trait("Stage", "extended")]
     public async Task AccountsOverTls_ComeFromAServerWithTheRightCertificate(string tls, bool isTrusted)
     {
         using var certificates = new TestCertificates();

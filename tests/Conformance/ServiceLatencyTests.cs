@@ -5,6 +5,7 @@ using Xunit;
 namespace Bayou.Conformance;
 
 /// <summary><c>latency</c> of exported services: how long answers take, told as nats-server does it.</summary>
+[Trait("Stage", "extended")]
 public sealed class ServiceLatencyTests
 {
     private const string Configuration =

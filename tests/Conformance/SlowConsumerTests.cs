@@ -75,6 +75,7 @@ public sealed class SlowConsumerTests
     [InlineData(ServerKind.Oracle, 2)]
     [InlineData(ServerKind.Gateway, 1)]
     [InlineData(ServerKind.Gateway, 2)]
+    [Trait("Stage", "extended")]
     public async Task ClientsThatReadLate_LoseNothing(ServerKind kind, int clientCount)
     {
         const int Batches = 40;

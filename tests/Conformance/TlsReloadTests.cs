@@ -6,6 +6,7 @@ namespace Bayou.Conformance;
 
 /// <summary>Certificates that are renewed while clients are connected: row F4.</summary>
 [Trait("Features", "F4")]
+[Trait("Stage", "extended")]
 public sealed class TlsReloadTests(TestCertificates certificates) : IClassFixture<TestCertificates>, IDisposable
 {
     private const string Plain = "CONNECT {\"verbose\":false}\r\n";

@@ -4,6 +4,7 @@ using static Bayou.MqttTests.Wire;
 
 namespace Bayou.MqttTests;
 
+[Trait("Stage", "extended")]
 public sealed class ClusterTests
 {
     [Fact]

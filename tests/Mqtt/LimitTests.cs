@@ -171,6 +171,7 @@ public sealed class LimitTests(SharedServer server)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task The_log_keeps_only_what_a_session_waits_for_and_a_clean_session_leaves_nothing()
     {
         await using var nats = await server.ConnectNatsAsync("quiet:q@");

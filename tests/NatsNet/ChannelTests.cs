@@ -99,6 +99,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Name_that_is_taken_and_cluster_that_is_not_there_are_said()
     {
         await using var nats = Connect((await server.GetAsync()).Port);
@@ -113,6 +114,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Publishes_and_subscriptions_outlive_a_killed_server()
     {
         using var directory = new TemporaryDirectory();

@@ -154,6 +154,7 @@ public sealed class SenderTests(SenderTests.Shop server) : IClassFixture<SenderT
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Restored_backup_has_no_sender_that_readers_would_trust()
     {
         await CreateAsync(new StreamConfig(_name, [_name]));

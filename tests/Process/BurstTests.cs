@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.ProcessTests;
 
 /// <summary>Bursts bypass the journal, and are as safe as other messages.</summary>
+[Trait("Stage", "extended")]
 public sealed class BurstTests
 {
     private const int Publishers = 6;

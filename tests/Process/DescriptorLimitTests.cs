@@ -8,6 +8,7 @@ using Xunit;
 namespace Bayou.ProcessTests;
 
 /// <summary>A process with a low limit on open files, and more clients than it can serve.</summary>
+[Trait("Stage", "extended")]
 public sealed class DescriptorLimitTests
 {
     private const int Limit = 700;

@@ -8,6 +8,7 @@ namespace Bayou.ProcessTests;
 
 /// <summary>Servers that share a data directory, as in the fault tolerance mode of NATS Streaming: one serves, the others stand by.</summary>
 [Trait("Features", "H8")]
+[Trait("Stage", "extended")]
 public sealed class FaultToleranceTests
 {
     private const string Ready = "Streaming Server is ready";

@@ -13,6 +13,7 @@ namespace Bayou.ProcessTests;
 public sealed class LifecycleTests
 {
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Ready_line_means_that_clients_can_connect()
     {
         using var directory = new TemporaryDirectory();
@@ -24,6 +25,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Server_with_jetstream_names_its_directory_without_store_dir()
     {
         using var directory = new TemporaryDirectory();
@@ -52,6 +54,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Space_of_a_deleted_stream_is_freed_without_further_writes_and_the_log_says_how_much()
     {
         using var directory = new TemporaryDirectory();
@@ -67,6 +70,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Orderly_stop_keeps_acknowledgements_and_answers_waiting_pull_requests_with_409()
     {
         using var directory = new TemporaryDirectory();
@@ -103,6 +107,7 @@ public sealed class LifecycleTests
 
     /// <summary>Shells make a program that a script starts with <c>&amp;</c> ignore the first two signals, and nohup the third.</summary>
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Server_in_the_background_reloads_and_stops_when_told_so()
     {
         using var directory = new TemporaryDirectory();
@@ -118,6 +123,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Log_file_that_was_moved_is_recreated_on_the_reopen_signal()
     {
         using var directory = new TemporaryDirectory();
@@ -142,6 +148,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Port_in_use_is_one_clear_error()
     {
         using var directory = new TemporaryDirectory();

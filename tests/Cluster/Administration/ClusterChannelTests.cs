@@ -10,6 +10,7 @@ namespace Bayou.ClusterTests.Administration;
 /// <summary>Channels of a cluster, administered through nodes that do not lead them and while leaders come and go.</summary>
 [Collection(ThreeNodes.Collection)]
 [Trait("Features", "C14")]
+[Trait("Stage", "extended")]
 public sealed class ClusterChannelTests(ThreeNodes nodes)
 {
     private readonly string _kept = ThreeNodes.NewChannel("kept");

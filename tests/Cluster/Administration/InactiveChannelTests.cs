@@ -9,6 +9,7 @@ namespace Bayou.ClusterTests.Administration;
 /// <summary>Channels of a cluster that are deleted for inactivity.</summary>
 [Collection(ThreeNodes.Collection)]
 [Trait("Features", "C8")]
+[Trait("Stage", "extended")]
 public sealed class InactiveChannelTests(ThreeNodes nodes)
 {
     private const int ChannelCount = 6;

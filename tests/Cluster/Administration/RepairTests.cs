@@ -9,6 +9,7 @@ using Xunit;
 namespace Bayou.ClusterTests.Administration;
 
 /// <summary>Servers that lose their disks, or are lost for good, with streams of one, two and three replicas.</summary>
+[Trait("Stage", "extended")]
 public sealed class RepairTests
 {
     private const int Unavailable = 10008;

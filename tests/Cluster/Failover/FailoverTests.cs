@@ -38,6 +38,7 @@ public sealed class FailoverTests(ThreeNodes nodes, ITestOutputHelper output)
 
     [Fact]
     [Trait("Features", "H4")]
+    [Trait("Stage", "extended")]
     public async Task Leader_that_stops_hands_over_and_no_publish_fails()
     {
         var cluster = await nodes.GetAsync();
@@ -112,6 +113,7 @@ public sealed class FailoverTests(ThreeNodes nodes, ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Cluster_killed_as_a_whole_serves_core_NATS_with_its_first_node_and_comes_back_with_everything()
     {
         const int count = 200;

@@ -11,6 +11,7 @@ namespace Bayou.ClusterTests.Failover;
 /// <summary>A cluster without a majority as clients see it (rows H5, W27 and W28), and after the majority is back.</summary>
 [Collection(ThreeNodes.Collection)]
 [Trait("Features", "W27 W28 H5")]
+[Trait("Stage", "extended")]
 public sealed class LostMajorityTests(ThreeNodes nodes, ITestOutputHelper output)
 {
     /// <summary>Error of NATS Streaming for an operation that its leader could not complete.</summary>

@@ -8,6 +8,7 @@ namespace Bayou.ClusterTests.Failover;
 
 /// <summary>Messages of JetStream on their way through servers that do not lead the stream.</summary>
 [Collection(ThreeNodes.Collection)]
+[Trait("Stage", "extended")]
 public sealed class PushedStreamTests(ThreeNodes nodes)
 {
     private const int Count = 64;

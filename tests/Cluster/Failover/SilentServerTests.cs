@@ -11,6 +11,7 @@ namespace Bayou.ClusterTests.Failover;
 
 /// <summary>Streams whose servers stand still or restart, as clients of JetStream see them.</summary>
 [Collection(ThreeNodes.Collection)]
+[Trait("Stage", "extended")]
 public sealed class SilentServerTests(ThreeNodes nodes)
 {
     private const int Unavailable = 10008;

@@ -16,6 +16,7 @@ public sealed class StreamCopyTests(ThreeNodes nodes)
     private readonly string _copy = UniqueName.Next("copy");
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Mirror_answers_direct_gets_while_the_server_of_its_origin_is_down_and_after_the_origin_is_deleted()
     {
         var cluster = await nodes.GetAsync();

@@ -61,6 +61,7 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Stream_that_is_given_three_replicas_says_who_has_them_and_outlives_its_first_server()
     {
         var cluster = await nodes.GetAsync();
@@ -93,6 +94,7 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Compressed_stream_is_small_on_every_server_and_whole_after_its_leader_is_killed()
     {
         const int PayloadBytes = 200_000;

@@ -8,6 +8,7 @@ namespace Bayou.ClusterTests.Failover;
 
 /// <summary>Two tenants with the same names for everything, clients, channels and streams: neither notices the other one, nor a server that dies.</summary>
 [Collection(ThreeNodes.Collection)]
+[Trait("Stage", "extended")]
 public sealed class TenantTests(ThreeNodes nodes)
 {
     [Fact]

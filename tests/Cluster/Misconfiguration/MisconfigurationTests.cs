@@ -13,6 +13,7 @@ namespace Bayou.ClusterTests.Misconfiguration;
 /// Servers that cannot become one cluster as they are configured: each says why in one line and exits with 1, and leaves its data as they were.
 /// </summary>
 [Trait("Features", "H1")]
+[Trait("Stage", "extended")]
 public sealed class MisconfigurationTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

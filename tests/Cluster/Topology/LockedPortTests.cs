@@ -8,6 +8,7 @@ using Xunit;
 namespace Bayou.ClusterTests.Topology;
 
 /// <summary>Servers with a login for their routes, and ports of their own for links and Orleans.</summary>
+[Trait("Stage", "extended")]
 public sealed class LockedPortTests
 {
     private const string Password = "between-servers";

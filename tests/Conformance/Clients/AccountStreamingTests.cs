@@ -20,6 +20,7 @@ public sealed class AccountStreamingTests(AccountStreamingTests.Server server, N
         await programs.RunAsync("tenants.mjs", "lend", (await server.GetAsync()).Port);
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task BucketsOfAnAccount_AreOnThePagesWithItsName()
     {
         var running = await server.GetAsync();

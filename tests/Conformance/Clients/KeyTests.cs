@@ -5,6 +5,7 @@ namespace Bayou.Conformance.Clients;
 
 /// <summary>Clients from npm as users with a key. All users have one: some clients take a nonce in INFO for a demand.</summary>
 [Trait("Features", "A1")]
+[Trait("Stage", "extended")]
 public sealed class KeyTests(NodePrograms programs) : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -27,6 +27,7 @@ public sealed class NodeClientTests(StreamingServer server, PolicyServer policie
     [InlineData("takes_the_place_of_its_former_self")]
     [InlineData("reads_many_channels_by_one_subscription")]
     [InlineData("finds_what_nobody_could_work_on")]
+    [Trait("Stage", "extended")]
     public async Task Node_nats_streaming_where_policies_are_set(string scenario) =>
         await programs.RunAsync("policies.mjs", scenario, (await policies.GetAsync()).Port);
 

@@ -5,6 +5,7 @@ namespace Bayou.Conformance.Clients;
 
 /// <summary>Clients from npm over TLS, on a server that wants a certificate from them.</summary>
 [Trait("Features", "A1")]
+[Trait("Stage", "extended")]
 public sealed class TlsClientTests(TlsClientTests.Server server, NodePrograms programs) : IClassFixture<TlsClientTests.Server>
 {
     [Theory]

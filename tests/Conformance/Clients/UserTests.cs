@@ -19,6 +19,7 @@ public sealed class UserTests(UserTests.Server server, NodePrograms programs) : 
     [InlineData("may_not_name_another_channel_in_its_message")]
     [InlineData("may_not_subscribe_to_another_channel")]
     [InlineData("may_not_touch_the_session_of_another_user")]
+    [Trait("Stage", "extended")]
     public async Task A2_A3_Node_nats_streaming(string scenario) => await programs.RunAsync("users.mjs", scenario, (await server.GetAsync()).Port);
 
     /// <summary>A server with these users. Its heartbeats come often, so that a client without the permission to answer them does not live long.</summary>

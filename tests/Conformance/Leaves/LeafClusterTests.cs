@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Conformance.Leaves;
 
 /// <summary>Clusters at either end of leaf connections.</summary>
+[Trait("Stage", "extended")]
 public sealed class LeafClusterTests : Sites
 {
     private const int Count = 200;

@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.Conformance.Leaves;
 
 /// <summary>The ways in which a leaf reaches its hub and logs in, and what happens when that fails.</summary>
+[Trait("Stage", "extended")]
 public sealed class RemoteTests : Sites
 {
     public static TheoryData<string> Mixed => ["BB", "Bn", "nB"];

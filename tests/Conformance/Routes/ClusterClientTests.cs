@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Conformance.Routes;
 
 /// <summary>Clients from npm when a server of their cluster ends.</summary>
+[Trait("Stage", "extended")]
 public sealed class ClusterClientTests(NodePrograms programs)
 {
     public static TheoryData<string, string> Cases => new()

@@ -98,6 +98,7 @@ public sealed class LameDuckTests
     [Theory]
     [InlineData("pid")]
     [InlineData("file")]
+    [Trait("Stage", "extended")]
     public async Task Signal_SendsTheProgramAwayWhichThenIgnoresASupervisor(string target)
     {
         using var directory = new TemporaryDirectory();

@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.Conformance.Routes;
 
 /// <summary>The events that show a message's path (<c>Nats-Trace-Dest</c>), across routes and accounts.</summary>
+[Trait("Stage", "extended")]
 public sealed class MessageTraceTests
 {
     [Theory]

@@ -5,6 +5,7 @@ using Xunit;
 namespace Bayou.Conformance.Routes;
 
 /// <summary>The cluster block of a server that is reloaded, beside a peer that speaks raw bytes.</summary>
+[Trait("Stage", "extended")]
 public sealed class RouteReloadTests
 {
     private readonly int _port = FreePort.Find();

@@ -72,6 +72,7 @@ public sealed class StreamingOverRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Delivery_ReachesAnInboxOnAnotherServer()
     {
         var here = await ConnectAsync(_first);
@@ -105,6 +106,7 @@ public sealed class StreamingOverRoutesTests : IAsyncLifetime
 
     [Fact]
     [Trait("Features", "O4")]
+    [Trait("Stage", "extended")]
     public async Task Heartbeat_IsAnsweredFromAnotherServer()
     {
         var here = await ConnectAsync(_first);

@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Conformance.Streaming;
 
 /// <summary>Limits that apply over time or at a start.</summary>
+[Trait("Stage", "extended")]
 public sealed class ChannelLimitTests(StreamingServer shared) : StreamingTests(shared)
 {
     private readonly TemporaryDirectory _directory = new();

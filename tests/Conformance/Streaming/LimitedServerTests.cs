@@ -8,6 +8,7 @@ using Xunit;
 namespace Bayou.Conformance.Streaming;
 
 /// <summary>Limits, on servers of their own, most with a few channels and subscriptions allowed.</summary>
+[Trait("Stage", "extended")]
 public sealed class LimitedServerTests
 {
     [Fact]

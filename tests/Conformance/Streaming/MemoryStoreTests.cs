@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Conformance.Streaming;
 
 /// <summary>A server with a memory store that is killed and started again.</summary>
+[Trait("Stage", "extended")]
 public sealed class MemoryStoreTests
 {
     [Fact]

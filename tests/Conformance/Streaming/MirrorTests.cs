@@ -11,6 +11,7 @@ namespace Bayou.Conformance.Streaming;
 /// Copies of the channels of a running server, to which clients then move. The other server is one of this build, and once more the nats-streaming-server
 /// that BAYOU_STAN_SERVER names.
 /// </summary>
+[Trait("Stage", "extended")]
 public sealed class MirrorTests : IAsyncLifetime
 {
     private const string Channel = "orders.new";

@@ -9,6 +9,7 @@ using Xunit;
 namespace Bayou.Conformance.Streaming;
 
 /// <summary>Two servers with one cluster id, joined by a route, each with channels of its own.</summary>
+[Trait("Stage", "extended")]
 public sealed class PartitioningTests(PartitionedServers servers) : IClassFixture<PartitionedServers>
 {
     [Theory]

@@ -59,6 +59,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task D39_Acks_that_had_time_to_be_stored_survive()
     {
         const string Channel = "acknowledged";
@@ -75,6 +76,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
 
     [Fact]
     [Trait("Features", "D5")]
+    [Trait("Stage", "extended")]
     public async Task Timestamps_and_sequences_go_on_after_a_restart()
     {
         const string Channel = "goes-on";
@@ -89,6 +91,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task C13_Wildcard_subscriptions_survive_and_take_in_what_comes_after_the_restart()
     {
         await using var nats = await ConnectAsync();
@@ -151,6 +154,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task D41_C18_Publish_is_recognised_although_its_message_is_acknowledged_and_gone()
     {
         const string Channel = "once";
@@ -175,6 +179,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
 
     /// <summary>No client can have got a message that is not due when the server is back, so it is no redelivery.</summary>
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task C16_Message_that_was_not_due_comes_as_new()
     {
         const string Channel = "late";

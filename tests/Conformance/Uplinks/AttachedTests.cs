@@ -11,6 +11,7 @@ namespace Bayou.Conformance.Uplinks;
 public sealed class AttachedDurableTests(AttachedServer server) : DurableTests(server);
 
 /// <summary>Queue groups of clients that are connected to a nats-server.</summary>
+[Trait("Stage", "extended")]
 public sealed class AttachedQueueTests(AttachedServer server) : QueueTests(server);
 
 /// <summary>Behaviour that only clients at a nats-server see.</summary>

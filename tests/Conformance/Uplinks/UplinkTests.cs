@@ -9,6 +9,7 @@ namespace Bayou.Conformance.Uplinks;
 
 /// <summary>Connection of a server to the nats-server that its clients use, from its beginning to its loss.</summary>
 [Trait("Features", "F5")]
+[Trait("Stage", "extended")]
 public sealed class UplinkTests : IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();

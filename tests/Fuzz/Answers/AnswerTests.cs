@@ -9,7 +9,7 @@ public sealed class AnswerTests(ITestOutputHelper output)
     [Theory]
     [InlineData("settings", 1, 100)]
     [InlineData("sequences", 1, 60)]
-    [InlineData("sequences", 3, 15)]
+    [InlineData("sequences", 3, 15, Traits = ["Stage", "extended"])]
     public async Task RecordedRequests_GetTheAnswersOfNatsServer(string recording, int servers, int scripts)
     {
         var comparison = new Comparison(async _ => [.. (await Recordings.ReadAsync(recording)).Take(scripts)]);

@@ -4,6 +4,7 @@ using Xunit;
 namespace Bayou.Fuzz.Retention;
 
 /// <summary>The quick form of the model.</summary>
+[Trait("Stage", "extended")]
 public sealed class RetentionTests(ITestOutputHelper output)
 {
     [Theory]

@@ -11,6 +11,7 @@ namespace Bayou.Mutants.Tests;
 /// program shifts its runs, and with them which seed shows what; then the seeds from 1 on are tried, as many as BAYOU_MUTANT_SEEDS says. One switch for the
 /// whole process turns a fault on, so no other simulation runs here.
 /// </summary>
+[Trait("Stage", "extended")]
 public sealed class MutantTests(ITestOutputHelper output)
 {
     private static readonly IReadOnlyList<MutantTable.Row> Table = MutantTable.Read(File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "README.md")));

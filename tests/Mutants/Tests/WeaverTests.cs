@@ -3,6 +3,7 @@ using Xunit;
 
 namespace Bayou.Mutants.Tests;
 
+[Trait("Stage", "extended")]
 public sealed class WeaverTests
 {
     private const string Source = "a();\nb();\nc();\nb2();\n";

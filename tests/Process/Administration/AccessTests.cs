@@ -75,6 +75,7 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Dashboard_has_tls_and_a_viewer_and_changes_are_logged_as_json()
     {
         using var directory = new TemporaryDirectory();

@@ -9,6 +9,7 @@ namespace Bayou.ProcessTests.Administration;
 
 /// <summary>Administration of channels, and its effect on clients. Every test has a channel of its own.</summary>
 [Trait("Features", "C14")]
+[Trait("Stage", "extended")]
 public sealed class ChannelAdministrationTests(RunningServer server) : IClassFixture<RunningServer>, IAsyncLifetime
 {
     private readonly string _channel = "orders." + UniqueName.Next("new");

@@ -4,6 +4,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Administration;
 
 /// <summary>The program's own client, against a server with TLS.</summary>
+[Trait("Stage", "extended")]
 public sealed class CommandTlsTests
 {
     [Theory]

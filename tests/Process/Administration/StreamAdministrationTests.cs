@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Administration;
 
 /// <summary>Commands for channels on a stream, and what its clients see afterwards.</summary>
+[Trait("Stage", "extended")]
 public sealed class StreamAdministrationTests
 {
     [Fact]

@@ -49,6 +49,7 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Backup_that_is_refused_says_why_and_leaves_the_last_one_alone()
     {
         using var directory = new TemporaryDirectory();

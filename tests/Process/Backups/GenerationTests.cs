@@ -10,6 +10,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Backups;
 
 /// <summary><c>bayou backup --to</c>, and restores from its generations.</summary>
+[Trait("Stage", "extended")]
 public sealed class GenerationTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Backups;
 
 /// <summary>Everything that a server has comes back.</summary>
+[Trait("Stage", "extended")]
 public sealed class InventoryTests
 {
     private const string Configuration = """

@@ -35,6 +35,7 @@ public sealed class DamagedFilesTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Flipped_byte_in_a_segment_is_never_delivered_and_reported_with_file_and_offset()
     {
         // An orderly stop writes everything to the segments.

@@ -32,6 +32,7 @@ public sealed class EncryptedStoreTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Disk_and_backup_do_not_show_headers_and_clients_get_them_after_a_restart()
     {
         const string Headers = $"NATS/1.0\r\nNats-Msg-Id: 1\r\nPatient: {Plain}\r\n\r\n";

@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Damage;
 
 /// <summary>Two servers on one data directory: the second does not start.</summary>
+[Trait("Stage", "extended")]
 public sealed class SharedDirectoryTests
 {
     /// <summary>This also holds where the runtime does not lock files, as users of slow network file systems configure it.</summary>

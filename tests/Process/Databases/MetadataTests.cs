@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Databases;
 
 /// <summary>A server of a cluster that keeps its membership and its clients' sessions in PostgreSQL.</summary>
+[Trait("Stage", "extended")]
 public sealed class MetadataTests
 {
     [Fact]

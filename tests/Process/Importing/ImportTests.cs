@@ -20,7 +20,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("plain", Traits = new[] { "Stage", "long" })]
     [InlineData("plain-kill", Traits = new[] { "Stage", "long" })]
     [InlineData("mixed")]
-    [InlineData("encrypted-aes")]
+    [InlineData("encrypted-aes", Traits = new[] { "Stage", "extended" })]
     [InlineData("encrypted-chacha", Traits = new[] { "Stage", "long" })]
     [InlineData("cluster", Traits = new[] { "Stage", "long" })]
     public async Task Imported_store_is_served_as_the_old_server_served_it(string name)

@@ -62,6 +62,7 @@ public sealed class QuickStreamTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task With_sync_interval_always_each_publish_waits_for_its_sync()
     {
         using var site = new Site("sync_interval: always");

@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Messaging;
 
 /// <summary>Deleted messages on the disk.</summary>
+[Trait("Stage", "extended")]
 public sealed class DeletedMessagesTests
 {
     private const string Bucket = """

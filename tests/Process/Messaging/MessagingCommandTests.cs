@@ -5,6 +5,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Messaging;
 
 /// <summary>Messages from the command line, as a new user tries them.</summary>
+[Trait("Stage", "extended")]
 public sealed class MessagingCommandTests(MessagingServer server) : IClassFixture<MessagingServer>
 {
     private const int Refused = 1;

@@ -20,6 +20,7 @@ public sealed class DashboardTests : IDisposable
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Pages_are_on_their_port_and_show_the_grains()
     {
         await using var server = await StartAsync("");
@@ -69,6 +70,7 @@ public sealed class DashboardTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Pages_are_nowhere_else()
     {
         await using var server = await StartAsync("");

@@ -106,6 +106,7 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
     [Theory]
     [InlineData("", "a b c")]
     [InlineData("\"duplicate_window\":120000000000,", "a c")]
+    [Trait("Stage", "extended")]
     public async Task RepeatedIdsOfSources_AreDroppedOnlyWithAWindow_AfterARestoreToo(string window, string expected)
     {
         var other = $"{_origin}2";

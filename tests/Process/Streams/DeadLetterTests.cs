@@ -62,6 +62,7 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Publisher_cannot_take_the_id_of_a_letter_in_advance()
     {
         await using var client = await BeginAsync();

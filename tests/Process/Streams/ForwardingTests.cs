@@ -18,6 +18,7 @@ public sealed class ForwardingTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _servers.DisposeAsync();
 
     [Fact]
+    [Trait("Stage", "extended")]
     public Task Messages_whose_acks_were_lost_are_not_stored_again_after_a_restart() => CheckLostAcksAsync(NatsServer);
 
     [Fact, Trait("Stage", "long")]

@@ -32,6 +32,7 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task JobsThatASourceStartsBehindOrSetsAside_StayInTheQueue_AfterARestartToo()
     {
         await using (var client = await FillAsync(Queue, "a", "b", "large", "c"))

@@ -7,6 +7,7 @@ using static Bayou.ProcessTests.Streams.ConfiguredServers;
 namespace Bayou.ProcessTests.Streams;
 
 /// <summary>Streams move from a running nats-server to Bayou, and back.</summary>
+[Trait("Stage", "extended")]
 public sealed class LiveMigrationTests : IAsyncDisposable
 {
     private const string Accounts = """

@@ -6,6 +6,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Streams;
 
 /// <summary>JetStream and its limits on a server whose configuration is reloaded.</summary>
+[Trait("Stage", "extended")]
 public sealed class StreamReloadTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

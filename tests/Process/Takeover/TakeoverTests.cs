@@ -10,6 +10,7 @@ namespace Bayou.ProcessTests.Takeover;
 public sealed class TakeoverTests
 {
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Running_nats_server_is_refused_and_later_writes_are_never_merged()
     {
         using var site = new Site();
@@ -45,6 +46,7 @@ public sealed class TakeoverTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Damage_is_named_and_refused_until_it_is_skipped()
     {
         using var site = new Site();

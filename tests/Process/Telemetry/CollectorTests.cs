@@ -8,6 +8,7 @@ namespace Bayou.ProcessTests.Telemetry;
 
 /// <summary>Export of metrics, traces and logs to a collector.</summary>
 [Trait("Features", "M7")]
+[Trait("Stage", "extended")]
 public sealed class CollectorTests : IDisposable
 {
     private static readonly string[] Expected =

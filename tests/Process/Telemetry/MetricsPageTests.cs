@@ -56,6 +56,7 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Metrics_include_channels_that_are_unused_since_the_restart()
     {
         var server = await shared.GetAsync();
@@ -95,6 +96,7 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
     public async Task Server_without_a_monitoring_port_has_no_page_and_starts()
     {
         using var directory = new TemporaryDirectory();

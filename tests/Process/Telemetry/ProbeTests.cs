@@ -7,6 +7,7 @@ namespace Bayou.ProcessTests.Telemetry;
 
 /// <summary>Probes of an orchestrator while a server starts, serves and stops.</summary>
 [Trait("Features", "M7")]
+[Trait("Stage", "extended")]
 public sealed class ProbeTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

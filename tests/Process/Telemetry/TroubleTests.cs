@@ -9,6 +9,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Telemetry;
 
 /// <summary>Clients that are refused or fall behind, as an operator finds them in the log and in metrics.</summary>
+[Trait("Stage", "extended")]
 public sealed class TroubleTests(TroubleTests.Server fixture) : IClassFixture<TroubleTests.Server>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

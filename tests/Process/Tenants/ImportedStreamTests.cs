@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.ProcessTests.Tenants;
 
 /// <summary>A stream that a client of another account uses through service imports.</summary>
+[Trait("Stage", "extended")]
 public sealed class ImportedStreamTests
 {
     [Fact]

@@ -16,6 +16,7 @@ public sealed class PubAckDurabilityTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Stage", "extended")]
     public async Task Message_that_is_published_alone_costs_one_sync_which_its_pub_ack_follows(bool hasPortableDisk)
     {
         const int Count = 100;

@@ -9,6 +9,7 @@ namespace Bayou.Unit.Deployment;
 
 /// <summary>The Helm chart and the plain manifests, read with the types of Kubernetes' own client, which refuse unknown fields.</summary>
 [Trait("Kind", "Process")]
+[Trait("Stage", "extended")]
 public sealed class ChartTests
 {
     private const string Everything =

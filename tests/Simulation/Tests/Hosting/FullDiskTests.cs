@@ -4,6 +4,7 @@ using Xunit;
 namespace Bayou.Simulation.Tests.Hosting;
 
 /// <summary>Servers whose disks other programs fill, beside servers that have room.</summary>
+[Trait("Stage", "extended")]
 public sealed class FullDiskTests
 {
     /// <summary>Room that is left: less than what has to stay free, and enough for everything but messages.</summary>

@@ -7,6 +7,7 @@ using Xunit;
 namespace Bayou.Simulation.Tests.Hosting;
 
 /// <summary>Channels that are deleted for inactivity, on virtual time and disks.</summary>
+[Trait("Stage", "extended")]
 public sealed class InactivityTests
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(20);

@@ -41,6 +41,7 @@ public sealed class LevelTests
     /// <summary>In every order of events: while an older server could open a store, the level is in force on no silo, and after that on all.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Stage", "extended")]
     public void Level_IsInForceOnlyOnceEveryStoreIsClosedToOlderServers(int seed)
     {
         using var cluster = Start(seed);

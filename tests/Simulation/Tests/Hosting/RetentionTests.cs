@@ -3,6 +3,7 @@ using Xunit;
 namespace Bayou.Simulation.Tests.Hosting;
 
 /// <summary>Removal of messages by age, on virtual time.</summary>
+[Trait("Stage", "extended")]
 public sealed class RetentionTests
 {
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(60);
