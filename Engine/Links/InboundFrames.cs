@@ -10,7 +10,7 @@ internal static class InboundFrames
     private const uint SmallestPinnedFrame = 32 << 10;
 
     /// <summary>Passes each frame to the callback, until the connection ends or <paramref name="cancellation"/> fires, either of which throws.</summary>
-    public static async Task ReadAsync(Stream stream, int maxFrameBytes, Action<ReadOnlyMemory<byte>> onFrame, CancellationToken cancellation)
+    public static async Task ReadAsync(Stream stream, PeerLane lane, int maxFrameBytes, Action<ReadOnlyMemory<byte>> onFrame, CancellationToken cancellation)
     {
         // Not disposed of: that would close the stream while the sending task still writes to it.
         var buffered = new BufferedStream(stream, 64 << 10);
@@ -26,7 +26,8 @@ internal static class InboundFrames
             }
 
             // Consensus and segments keep slices of the frame indefinitely. Large frames are pinned, so that garbage collections do not keep moving them.
-            var frame = GC.AllocateUninitializedArray<byte>((int)length, pinned: length >= SmallestPinnedFrame);
+            // Pieces of a copy are garbage at once, and only a full collection would free them if they were pinned.
+            var frame = GC.AllocateUninitializedArray<byte>((int)length, pinned: length >= SmallestPinnedFrame && lane != PeerLane.Bulk);
             await buffered.ReadExactlyAsync(frame, cancellation);
             if (!Thread.CurrentThread.IsThreadPoolThread && (++frames % FramesPerTurn == 0 || length > BytesPerTurn))
             {

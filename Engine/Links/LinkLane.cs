@@ -146,7 +146,7 @@ internal sealed partial class LinkLane(
     {
         try
         {
-            await InboundFrames.ReadAsync(stream, options.MaxFrameBytes, answers.OnAnswer, over.Token);
+            await InboundFrames.ReadAsync(stream, PeerLane.Requests, options.MaxFrameBytes, answers.OnAnswer, over.Token);
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException)
         {

@@ -104,7 +104,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
             await stream.WriteAsync(LinkGreeting.Welcome, _stopping.Token);
             await (greeting.Lane == PeerLane.Requests
                 ? AnswerAsync(stream)
-                : InboundFrames.ReadAsync(stream, _options.MaxFrameBytes, frame => _onFrame(greeting.Name, frame), _stopping.Token));
+                : InboundFrames.ReadAsync(stream, greeting.Lane, _options.MaxFrameBytes, frame => _onFrame(greeting.Name, frame), _stopping.Token));
         }
         catch (Exception exception) when (exception is InvalidDataException or AuthenticationException)
         {
@@ -147,7 +147,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         var answering = SendAsync(answers, stream, over);
         try
         {
-            await InboundFrames.ReadAsync(stream, _options.MaxFrameBytes, frame => _onRequest(answers, frame), over.Token);
+            await InboundFrames.ReadAsync(stream, PeerLane.Requests, _options.MaxFrameBytes, frame => _onRequest(answers, frame), over.Token);
         }
         finally
         {

@@ -42,11 +42,14 @@ public sealed record ReplicationOptions
     /// <summary>Entries of one message to a follower, in bytes; a larger entry goes alone. Default 256 KiB.</summary>
     public int MaxAppendBytes { get; init; } = 256 << 10;
 
-    /// <summary>Size of a piece of a segment that is fetched with one request, in bytes. Default 256 KiB.</summary>
-    public int ChunkBytes { get; init; } = 256 << 10;
+    /// <summary>
+    /// Size of a piece of a segment that is fetched with one request, in bytes. Default 64 KiB: arrays of more than 85,000 bytes are freed by full garbage
+    /// collections alone, and both silos make one for each piece.
+    /// </summary>
+    public int ChunkBytes { get; init; } = 64 << 10;
 
-    /// <summary>Pieces that are asked for at a time, by one group. Default 4.</summary>
-    public int ChunksUnderWay { get; init; } = 4;
+    /// <summary>Pieces that are asked for at a time, by one group. Default 15, which fit the buffer that a link keeps.</summary>
+    public int ChunksUnderWay { get; init; } = 15;
 
     /// <summary>Entries after which the replicas of a group compare their digests. Default 10,000.</summary>
     public int DigestEntries { get; init; } = 10_000;

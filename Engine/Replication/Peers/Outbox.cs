@@ -13,6 +13,9 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
     /// <summary>A frame is sent before it grows beyond this; a single larger message goes alone.</summary>
     private const int TargetFrameBytes = 256 * 1024;
 
+    /// <summary>The same for pieces of a copy, which their receiver should not have to put on the heap of large objects.</summary>
+    private const int TargetBulkBytes = 80 * 1024;
+
     private const int LaneCount = 3;
 
     private readonly SortedDictionary<SiloNumber, FrameBuilder[]> _frames = [];
@@ -55,7 +58,7 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
         }
 
         var frame = lanes[(int)lane];
-        if (frame.Length + bytes > TargetFrameBytes)
+        if (frame.Length + bytes > (lane == PeerLane.Bulk ? TargetBulkBytes : TargetFrameBytes))
         {
             Flush(target, lane, frame);
         }

@@ -104,6 +104,7 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
                 // Entry by entry, a new leader's followers have old entries before they have any of its own.
                 MaxAppendBytes = plan.Variation % 2 == 0 ? 1 : 32 << 10,
                 ChunkBytes = 8 << 10,
+                ChunksUnderWay = 4,
                 HibernateTicks = plan.Variation % 3 == 0 ? 50 : 15,
                 DigestEntries = 50,
                 DigestInterval = TimeSpan.FromSeconds(10),
