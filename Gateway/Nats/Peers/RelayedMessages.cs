@@ -39,7 +39,7 @@ internal static class RelayedMessages
         way = hasWay ? command.ReplyTo[..(ReplyWays.PrefixBytes + replyTo.Length)] : default;
         if (hasWay)
         {
-            peer.Dispatcher.Router.Ways!.Remember(peer.Dispatcher.Router, way);
+            peer.Dispatcher.Router.Ways!.Remember(peer.Dispatcher, command.Subject, way);
         }
 
         if (RemoteLatencies.AreWanted(replyTo))

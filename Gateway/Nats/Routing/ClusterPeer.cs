@@ -26,7 +26,7 @@ public abstract class ClusterPeer : PacedPeer
     /// <summary>The server at the other end.</summary>
     public ClusterTerms Terms { get; }
 
-    /// <summary>The beginning of the queue group in which a message carries an address. No client has interest in such a group.</summary>
+    /// <summary>The beginning of the queue group in which a message carries an address. Interest in such a group crosses no line.</summary>
     internal static ReadOnlySpan<byte> AddressPrefix => "$JS.HOME."u8;
 
     /// <summary>The queue group of <see cref="InterestScope.NearestOfDomain"/>.</summary>

@@ -261,7 +261,8 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
 
         if (peer is ClusterPeer cluster)
         {
-            return cluster.Fence.KeptOut.Cover(subject) ? null : RouteWriter.InterestLine(account, subject, label ?? queueGroup, Math.Min(weight, 1));
+            return cluster.Fence.KeptOut.Cover(subject) || queueGroup.AsSpan().StartsWith(ClusterPeer.AddressPrefix) ? null
+                : RouteWriter.InterestLine(account, subject, label ?? queueGroup, Math.Min(weight, 1));
         }
 
         return peer.Rules?.Publish.Allow(subject) is false ? null

@@ -66,6 +66,33 @@ internal sealed class MatchResult(
         return queueGroup.IsEmpty && hasSubscriber;
     }
 
+    /// <summary>Whether a client of this server is among the subscribers.</summary>
+    public bool IsFor(IPublisher client)
+    {
+        foreach (var group in QueueGroups)
+        {
+            if (Has(group.Members))
+            {
+                return true;
+            }
+        }
+
+        return Has(Plain);
+
+        bool Has(ClientSubscription[] subscriptions)
+        {
+            foreach (var subscription in subscriptions)
+            {
+                if (ReferenceEquals(subscription.Connection, client))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+    }
+
     /// <summary>Whether another subject has this match too: it has as many tokens, and differs only in the open ones.</summary>
     public bool HoldsFor(ReadOnlySpan<byte> other)
     {

@@ -79,7 +79,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         where TTracing : struct, ITracing
     {
         var match = _cache.Get(_tree, message.Subject);
-        if (match.IsUnusual && (match.Way is not { } way || source.Reaches(way)))
+        if (match.IsUnusual && (match.Way is not { } way || (source.Reaches(way) && ((ReplyWay)way.Forwarder!).Takes(message.Publisher))))
         {
             return match.Way is null || Trace is { IsProbe: true } ? default : match.Way.Forwarder!.Forward(message, this);
         }

@@ -24,7 +24,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
 
     private readonly long _start = time.GetTimestamp();
     private readonly Lock _gate = new();
-    private readonly HashSet<(SubjectRouter Router, Interest Subject)> _known = [];
+    private readonly Dictionary<(SubjectRouter Router, Interest Subject), ReplyWay> _known = [];
     private readonly Queue<(SubjectRouter Router, InternalSubscription StandIn, int Since)> _oldestFirst = new();
     private volatile ClusterPeer[] _lines = [];
     private volatile Peer[] _routes = [];
@@ -92,8 +92,9 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     }
 
     /// <summary>Remembers the way in front of a reply subject, unless the requester's interest has arrived.</summary>
-    public void Remember(SubjectRouter router, ReadOnlySpan<byte> way)
+    public void Remember(MessageDispatcher dispatcher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> way)
     {
+        var router = dispatcher.Router;
         var plain = way[PrefixBytes..];
         if (FindLine(way) is not { } line || !SubjectRules.IsValidLiteral(plain) || !PeerSubscriptions.IsShallow(plain) || line.Fence.KeptIn.Match(plain)
             || HasArrived(line, router.Account, plain))
@@ -101,15 +102,19 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
             return;
         }
 
-        var standIn = new InternalSubscription(plain.ToArray(), new ReplyWay(line, way.ToArray()), InterestScope.Local);
+        var (key, responders) = (new Interest(plain.ToArray(), QueueGroup: null), dispatcher.Match(HasWay(subject) ? subject[PrefixBytes..] : subject));
         lock (_gate)
         {
-            if (_known.Add((router, new Interest(standIn.Subject, QueueGroup: null))))
+            if (!_known.TryGetValue((router, key), out var known))
             {
+                _known[(router, key)] = known = new ReplyWay(line, way.ToArray());
+                var standIn = new InternalSubscription(key.Subject, known, InterestScope.Local);
                 _oldestFirst.Enqueue((router, standIn, Now));
                 router.Tree.Insert(standIn);
                 Expire();
             }
+
+            known.Admit(responders);
         }
     }
 
@@ -141,5 +146,39 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
 /// <summary>Sends the answers to one request to the requester's server.</summary>
 internal sealed class ReplyWay(ClusterPeer line, byte[] way) : IForwarder
 {
-    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) => dispatcher.SendTo(line, message.As(way), queueGroups: default);
+    /// <summary>Limit on the requests with one reply subject whose responders are remembered. The answers to further ones go by interest.</summary>
+    private const int MaxRequests = 16;
+
+    private volatile MatchResult[] _responders = [];
+
+    /// <summary>Lets the receivers of a request answer by this way. One caller at a time.</summary>
+    public void Admit(MatchResult responders)
+    {
+        if (_responders.Length < MaxRequests && Array.IndexOf(_responders, responders) < 0)
+        {
+            _responders = [.. _responders, responders];
+        }
+    }
+
+    /// <summary>Whether a publisher's message is an answer. Otherwise a requester could name any subject as its reply, and divert what others publish there.</summary>
+    public bool Takes(IPublisher? publisher)
+    {
+        if (publisher is not { Kind: ConnectionKind.Client })
+        {
+            return true;
+        }
+
+        foreach (var responders in _responders)
+        {
+            if (responders.IsFor(publisher))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) =>
+        Takes(message.Publisher) ? dispatcher.SendTo(line, message.As(way), queueGroups: default) : default;
 }

@@ -550,17 +550,13 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             ValidateTls("gateway.tls", tls with { VerifyClients = true }, options.Gateway.Ocsp);
         }
 
-        foreach (var named in own.Clusters.GroupBy(static other => other.Name, StringComparer.Ordinal))
+        foreach (var other in own.Clusters)
         {
-            if (!SuperClusterMesh.IsName(named.Key) || named.Any(static other => other.Urls.Count == 0))
+            if (!SuperClusterMesh.IsName(other.Name) || other.Urls.Count == 0)
             {
                 Add("gateway.gateways", "each of the gateways needs a name without spaces and a URL: { name: west, url: \"nats://host:7222\" }");
             }
-            else if (named.Count() > 1)
-            {
-                Add("gateway.gateways", $"gateways has \"{named.Key}\" twice: write one entry with urls: [ … ]");
-            }
-            else if (named.First().Tls is { } called)
+            else if (other.Tls is { } called)
             {
                 ValidateTls("gateway.gateways.tls", called with { VerifyClients = true }, options.Gateway.Ocsp);
             }

@@ -140,6 +140,52 @@ public sealed class ClusterLineTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_reply_subject_diverts_nothing_that_other_clients_publish_there()
+    {
+        var server = await StartAsync(East);
+        var (outbound, inbound) = (await _west.AcceptAsync(), await _west.DialAsync(PortOf(server)));
+        var (responder, worker, other) = (await ConnectAsync(server), await ConnectAsync(server), await ConnectAsync(server));
+        var (requests, jobs) = (responder.Subscribe("ask"), worker.Subscribe("work", queue: "q"));
+        await Task.WhenAll(responder.RoundTripAsync(), worker.RoundTripAsync(), ReachAsync(server, "west"));
+        await inbound.SendAsync($"RMSG $G ask _GR_.{NameHash.Of("west")[..6]}.server.work 0\r\n\r\n");
+        await requests.NextAsync();
+
+        other.Publish("work", "job"u8);
+
+        Assert.Equal("job"u8.ToArray(), (await jobs.NextAsync()).Payload);
+        Assert.Empty(await outbound.RoundTripAsync());
+    }
+
+    [Fact]
+    public async Task A_queue_group_that_looks_like_an_address_costs_other_subscribers_nothing()
+    {
+        var server = await StartAsync(East);
+        var (inbound, client) = (await _west.DialAsync(PortOf(server)), await ConnectAsync(server));
+        var (plain, _) = (client.Subscribe("a"), client.Subscribe("a", queue: "$JS.HOME.z"));
+        await client.RoundTripAsync();
+
+        Assert.DoesNotContain("$JS.HOME", await inbound.RoundTripAsync("RMSG $G a | $JS.HOME.z 1\r\nx\r\n"), StringComparison.Ordinal);
+        Assert.Equal("x"u8.ToArray(), (await plain.NextAsync()).Payload);
+    }
+
+    [Fact]
+    public async Task A_discovered_cluster_is_dialed_again_and_again_after_its_line_was_cut()
+    {
+        using var north = new FarServer("north");
+        var server = await StartAsync(East);
+        await _west.AcceptAsync($$"""INFO {"gateway_cmd":1,"gateway":"north","gateway_urls":["127.0.0.1:{{north.Port}}"]}""" + "\r\n");
+        var line = await north.AcceptAsync();
+        await ReachAsync(server, "north");
+
+        line.Dispose();
+        (await north.GreetAsync()).Dispose();
+        (await north.GreetAsync()).Dispose();
+
+        await north.AcceptAsync();
+        await ReachAsync(server, "north");
+    }
+
+    [Fact]
     public async Task A_request_names_its_way_while_its_inbox_is_young()
     {
         var server = await StartAsync(East);

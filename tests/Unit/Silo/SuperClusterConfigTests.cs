@@ -17,7 +17,6 @@ public sealed class SuperClusterConfigTests
     [InlineData("gateway { name: east, port: 4222 }", "gateway.port 4222 is also another port")]
     [InlineData($"leafnodes {{ port: 7222 }}, gateway {{ {East} }}", "gateway.port 7222 is also another port")]
     [InlineData($"gateway {{ {East}, gateways: [ {{ name: west }} ] }}", "needs a name without spaces and a URL")]
-    [InlineData($"gateway {{ {East}, gateways: [ {{ name: west, url: 'a.test' }}, {{ name: west, url: 'b.test' }} ] }}", "gateways has \"west\" twice")]
     [InlineData($"gateway {{ {East}, gateways: [ {{ name: west, url: 'nats://ann:hidden@a.test:port' }} ] }}", "URL number 1 of a gateway is invalid")]
     [InlineData($"gateway {{ {East}, authorization {{ token: hidden }} }}", "has no token")]
     [InlineData($"gateway {{ {East}, authorization {{ password: hidden }} }}", "needs a user and a password")]
@@ -33,6 +32,14 @@ public sealed class SuperClusterConfigTests
     [Fact]
     public void ReloadThatAddsTheBlock_RestartsTheServer() =>
         Assert.Equal("gateway", ReloadPlan.Of(LoadText("port: 4222").Options!, LoadText($"gateway {{ {East} }}").Options!).RestartReason);
+
+    [Fact]
+    public void EntriesOfOneName_AreOneWhateverTheirSchemes()
+    {
+        var options = LoadText($"gateway {{ {East}, gateways: [ {{ name: west, url: 'gateway://a.test' }}, {{ name: west, url: 'b.test:1' }} ] }}").Options!;
+
+        Assert.Equal(["a.test:7222", "b.test:1"], options.Gateway.SuperCluster.Clusters.Single().Urls.Select(static url => url.Address));
+    }
 
     [Fact]
     public void ClusterWithoutAName_TakesThatOfTheGateway()

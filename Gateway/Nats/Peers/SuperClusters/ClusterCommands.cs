@@ -74,7 +74,7 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
     public ProtocolError OnMessage(in RouteMessageCommand command)
     {
         var line = Line;
-        if (!command.Origin.IsEmpty || line.IsOutbound || command.QueueGroups.StartsWith(ClusterPeer.AddressPrefix))
+        if (!command.Origin.IsEmpty || line.IsOutbound || (command.QueueGroups.StartsWith(ClusterPeer.AddressPrefix) && line.Terms.IsBayou))
         {
             return TakeFromBayou(command);
         }
@@ -124,7 +124,7 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        if (Line.Terms.IsBayou && session.Mesh.Receiver is { } receiver)
+        if (session.Mesh.Receiver is { } receiver)
         {
             var account = session.Peers.Accounts.GetOrAdd(command.Account);
             Line.Dispatcher.Enter(account.Router);

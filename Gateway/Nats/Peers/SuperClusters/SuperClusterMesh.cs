@@ -273,12 +273,12 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Forgets a discovered cluster that cannot be reached. False if it is configured, refused, or connected to this server.</summary>
+    /// <summary>Forgets a cluster that another has named and that was never reached; false for any other, whose line may only be cut.</summary>
     internal bool TryForget(RemoteCluster cluster)
     {
         lock (_gate)
         {
-            if (cluster is not { Configured: null, Refusal: null } || _inbound.Any(line => line.Terms.Cluster == cluster.Name))
+            if (cluster is not { Configured: null, Refusal: null, Terms: null })
             {
                 return false;
             }
@@ -342,7 +342,9 @@ public sealed class SuperClusterMesh : IClusterName
                     _removed.Add(cluster.Name);
                 }
 
-                if (cluster.Configured is not null || Options.RejectsUnknown || Options.IgnoresDiscovered)
+                // A reload is also the way to be rid of a discovered cluster that is gone for good.
+                var isGone = cluster is { Outbound: null, Refusal: null, Terms: not null } && !_inbound.Any(line => line.Terms.Cluster == cluster.Name);
+                if (cluster.Configured is not null || Options.RejectsUnknown || Options.IgnoresDiscovered || isGone)
                 {
                     Drop(cluster);
                 }

@@ -47,7 +47,7 @@ internal static class SuperClusterSchema
             Name = "gateways",
             Type = OptionType.Any,
             Children = RemoteKeys,
-            Apply = (s, entry, reader) => s with { Clusters = [.. reader.ReadList(RemoteKeys, entry, new RemoteClusterOptions(), "name and urls")] },
+            Apply = (s, entry, reader) => s with { Clusters = Merge(reader.ReadList(RemoteKeys, entry, new RemoteClusterOptions(), "name and urls")) },
         }
             .Means("Other clusters, a block each. One that knows the rest is enough.").ReloadsLines("Clusters"),
         Option.Boolean<SuperClusterOptions>("reject_unknown_cluster", (s, value) => s with { RejectsUnknown = value }).Or("reject_unknown")
@@ -56,7 +56,7 @@ internal static class SuperClusterSchema
             .Means("The same, and dial only the URLs in `gateways`, none that other servers name. Not in nats-server.", "false")
             .ReloadsLines("IgnoresDiscovered"),
         Option.Int32<SuperClusterOptions>("connect_retries", (s, value) => s with { ConnectRetries = Math.Max(value, 0) })
-            .Means("Further attempts to connect to a cluster that another server named.", "0").ReloadsLines("ConnectRetries"),
+            .Means("Further attempts to connect to a cluster that another server named. One that was reached once is dialed until a reload.", "0").ReloadsLines("ConnectRetries"),
         Option.Boolean<SuperClusterOptions>("connect_backoff", (s, value) => s with { BacksOff = value })
             .Means("Let the pause between attempts grow to 30 seconds instead of 1.", "false"),
         Option.Duration<SuperClusterOptions>("ping_interval", (s, value) => value > TimeSpan.Zero ? s with { PingInterval = value } : s)
@@ -70,11 +70,19 @@ internal static class SuperClusterSchema
         o with { Gateway = o.Gateway with { SuperCluster = reader.ReadBlock(Keys, entry, "gateway", o.Gateway.SuperCluster) } })
         .Means("Join the clusters of several [regions](../operate/regions.md) to a super-cluster.");
 
+    /// <summary>Makes one entry of those with the same name.</summary>
+    private static RemoteClusterOptions[] Merge(IEnumerable<RemoteClusterOptions> entries) =>
+    [
+        .. entries.GroupBy(static entry => entry.Name, StringComparer.Ordinal)
+            .Select(static same => same.Aggregate(static (first, next) => first with { Urls = [.. first.Urls, .. next.Urls], Tls = first.Tls ?? next.Tls })),
+    ];
+
     private static RemoteClusterOptions AddUrls(RemoteClusterOptions remote, object value, ConfigEntry entry, SchemaReader reader)
     {
         foreach (var (index, text) in reader.ReadStrings(entry, mayBeEmpty: true).Index())
         {
-            if (RouteUrl.TryParse(text.Replace("nats-gateway://", "nats://", StringComparison.OrdinalIgnoreCase), out var url, SuperClusterOptions.DefaultPort))
+            // As in nats-server, the scheme means nothing.
+            if (RouteUrl.TryParse(text.Split("://", 2)[^1], out var url, SuperClusterOptions.DefaultPort))
             {
                 remote = remote with { Urls = [.. remote.Urls, url] };
             }
