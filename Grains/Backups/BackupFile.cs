@@ -33,6 +33,12 @@ public static class BackupFile
             }
         }
 
+        // As in a generation: a stream that was itself being restored lacks messages, its consumers and its subjects.
+        foreach (var unfinished in content.Channels.Where(static channel => channel.IsUnfinished).ToList())
+        {
+            content.Channels.Remove(unfinished);
+        }
+
         return new SavedGeneration(ReadAsync, name, content);
 
         Piece Note(byte[] bytes)
@@ -54,7 +60,13 @@ public static class BackupFile
     private static SavedChannel ReadStream(byte[] body)
     {
         var creation = CreateChannel.Parser.ParseFrom(body);
-        return new SavedChannel { Name = creation.Name, Stream = creation.Stream.Name, Creation = ByteString.CopyFrom(body) };
+        return new SavedChannel
+        {
+            Name = creation.Name,
+            Stream = creation.Stream.Name,
+            Creation = ByteString.CopyFrom(body),
+            IsUnfinished = StreamCodec.ToSettings(creation.Stream, creation.Name, replicas: 1).IsBeingRestored,
+        };
     }
 
     private static SavedChannel ReadChannel(string name) => StreamChannels.IsStream(name)

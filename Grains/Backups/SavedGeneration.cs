@@ -35,7 +35,7 @@ public sealed class SavedGeneration
             && (key is null || key == channel.Stream || key == channel.Name));
         return selected.Content.Channels.Count > 0 || (account, stream) is (null, null)
             ? selected
-            : throw new IOException($"Generation {Name} has {(key is null ? $"nothing of account {account}" : $"no stream {key}")}.");
+            : throw new IOException($"Backup {Name} has {(key is null ? $"nothing of account {account}" : $"no stream {key}")}.");
     }
 
     /// <summary>Splits it into what a cluster lacks, and what it has by the same names.</summary>

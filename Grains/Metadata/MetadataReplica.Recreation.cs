@@ -26,7 +26,7 @@ public sealed partial class MetadataReplica
             Name = name,
             Replicas = lost.Wanted,
             Stream = lost.Stream is { } stream ? StreamCodec.ToRecord(stream with { Created = now }) : null,
-            Absent = { Avoided(lost.Wanted) },
+            Absent = { Avoided() },
         };
         var key = MetadataStateMachine.RecreationPrefix + lost.Group.Value.ToString(CultureInfo.InvariantCulture);
         await PutRowAsync(key, expectedVersion: 0, creation.ToByteArray());

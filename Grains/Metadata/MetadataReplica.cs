@@ -119,7 +119,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         CreateChannel = new CreateChannel
         {
             Name = name, MaxChannels = maxChannels, Replicas = replicas, MaxOfAccount = quota?.MaxChannels ?? 0, CountsAlike = quota is { IsOfTier: true },
-            Absent = { Avoided(replicas) },
+            Absent = { Avoided() },
         },
     });
 
@@ -133,7 +133,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
             Stream = StreamCodec.ToRecord(stream),
             MaxOfAccount = quota?.MaxChannels ?? 0,
             CountsAlike = quota is { IsOfTier: true },
-            Absent = { Avoided(stream.Replicas) },
+            Absent = { Avoided() },
         },
     });
 
@@ -152,7 +152,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
                 Stream = StreamCodec.ToRecord(stream),
                 Replicas = stream.Replicas,
                 Leader = leader.Value,
-                Absent = { Avoided(stream.Replicas) },
+                Absent = { Avoided() },
             },
         });
 
@@ -325,14 +325,9 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
             .Where(silo => silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo))
             .Order().Select(static silo => silo.Value);
 
-    /// <summary>The absent silos, and the drained ones unless these are needed: a replica is better there than on a silo that is down.</summary>
-    private IEnumerable<ulong> Avoided(int replicas)
-    {
-        List<ulong> avoided = [.. Absent().Union(_drained).Order()];
-        return _services.Level.InForce >= FormatLevels.Resizing && _services.Peers.Current.Silos.Count - avoided.Count >= Math.Max(1, replicas)
-            ? avoided
-            : Absent();
-    }
+    /// <summary>The absent silos, or the drained ones if none is absent. The list has one rank, and a drained silo is better than one that is down.</summary>
+    private IEnumerable<ulong> Avoided() => Absent().ToList() is { Count: > 0 } absent ? absent
+        : _services.Level.InForce >= FormatLevels.Resizing ? _drained.Order() : [];
 
     private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();
 

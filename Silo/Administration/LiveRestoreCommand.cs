@@ -74,7 +74,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         }
 
         await (folder is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(missing));
-        await console.Output.WriteLineAsync($"Generation {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
+        await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         foreach (var stream in missing.Split())
         {
             await console.Output.WriteAsync(parse.GetValue(console.DryRun)

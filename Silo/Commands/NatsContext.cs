@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Bayou.Import.Live;
 using NATS.Client.Core;
-using NATS.NKeys;
 
 namespace Bayou.Silo.Commands;
 
@@ -72,31 +72,11 @@ internal sealed record NatsContext
 
     /// <summary>The login, where the address has none. The <c>nats</c> command takes a user without a password for a token.</summary>
     /// <exception cref="IOException">A file is missing, or has no seed.</exception>
-    public NatsAuthOpts ToLogin()
+    public NatsAuthOpts ToLogin() => new NatsAuthOpts
     {
-        using var key = Find(Nkey) is { } file ? ReadKey(file) : null;
-        return new NatsAuthOpts
-        {
-            Username = Given(Password) is null ? null : Given(User),
-            Password = Given(Password),
-            Token = Given(Token) ?? (Given(Password) is null ? Given(User) : null),
-            CredsFile = Find(Creds),
-            Seed = key?.GetSeed(),
-            NKey = key?.GetPublicKey(),
-        };
-    }
-
-    /// <summary>The <c>nats</c> command takes a file with the seed alone, where the client library would want the public key beside it.</summary>
-    private static KeyPair ReadKey(string file)
-    {
-        var seed = File.ReadLines(file).Select(static line => line.Trim()).FirstOrDefault(static line => line.StartsWith("SU", StringComparison.Ordinal));
-        try
-        {
-            return KeyPair.FromSeed(seed ?? throw new IOException($"{file} has no line with the seed of a user, which begins with SU."));
-        }
-        catch (Exception exception) when (exception is NKeysException or ArgumentException or IndexOutOfRangeException)
-        {
-            throw new IOException($"The seed in {file} is damaged.", exception);
-        }
-    }
+        Username = Given(Password) is null ? null : Given(User),
+        Password = Given(Password),
+        Token = Given(Token) ?? (Given(Password) is null ? Given(User) : null),
+        CredsFile = Find(Creds),
+    }.WithKeyOf(Find(Nkey));
 }

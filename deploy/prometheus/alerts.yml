@@ -8,7 +8,7 @@ groups:
       - alert: BayouWithoutMajority
         expr: bayou_streaming_majority == 0
         for: 30s
-      - alert: BayouStreamsWithoutLeader
+      - alert: BayouChannelsWithoutLeader
         expr: bayou_streaming_replicas_leaderless > 0
         for: 1m
       - alert: BayouStreamStopped

@@ -27,14 +27,7 @@ public sealed class NatsLink : IAsyncDisposable
             AuthOpts = server.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString).ToArray() switch
             {
                 _ when security.User is not null || security.Token is not null || security.CredentialsFile is not null || security.KeySeedFile is not null =>
-                    new NatsAuthOpts
-                    {
-                        Username = security.User,
-                        Password = security.Password,
-                        Token = security.Token,
-                        CredsFile = security.CredentialsFile,
-                        NKeyFile = security.KeySeedFile,
-                    },
+                    LoginOf(security),
                 [var user, var password] => new NatsAuthOpts { Username = user, Password = password },
                 [{ Length: > 0 } token] => new NatsAuthOpts { Token = token },
                 _ => NatsAuthOpts.Default,
@@ -95,6 +88,19 @@ public sealed class NatsLink : IAsyncDisposable
                     throw new SourceException($"{server.Host}:{server.Port} cannot be reached: {reason}", exception);
                 }
             }
+        }
+    }
+
+    private static NatsAuthOpts LoginOf(LinkSecurity security)
+    {
+        try
+        {
+            return new NatsAuthOpts { Username = security.User, Password = security.Password, Token = security.Token, CredsFile = security.CredentialsFile }
+                .WithKeyOf(security.KeySeedFile);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new SourceException(exception.Message, exception);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
@@ -30,7 +31,7 @@ internal sealed partial class RemotePages(
 
     public async IAsyncEnumerable<AnswerPart> AnswerAsync(ClientRequest request)
     {
-        var id = Guid.NewGuid();
+        var id = new StrongBox<Guid>(Guid.NewGuid());
         for (var first = request; ; first = null)
         {
             if (await ReadAsync(id, first) is { } part)
@@ -44,7 +45,7 @@ internal sealed partial class RemotePages(
         }
     }
 
-    private async Task<AnswerPart?> ReadAsync(Guid id, ClientRequest? first)
+    private async Task<AnswerPart?> ReadAsync(StrongBox<Guid> id, ClientRequest? first)
     {
         if (!gateway.HasServed)
         {
@@ -53,11 +54,11 @@ internal sealed partial class RemotePages(
 
         try
         {
-            // An action may be done although its answer is lost, so only reading begins again at another server.
+            // An action may be done although its answer is lost, so only reading begins again. It takes a new id, or it would go on with the second part.
             var grain = grains.GetGrain<IPageGrain>(identity.Id);
             return first is not null && KindOf(first.Page) != EndpointKind.Action
-                ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id, first))
-                : await grain.ReadAsync(id, first);
+                ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id.Value = Guid.NewGuid(), first))
+                : await grain.ReadAsync(id.Value, first);
         }
         catch (Exception exception)
         {
