@@ -160,7 +160,7 @@ internal sealed class ReplyWay(ClusterPeer line, byte[] way) : IForwarder
         }
     }
 
-    /// <summary>Whether a publisher's message is an answer. Otherwise a requester could name any subject as its reply, and divert what others publish there.</summary>
+    /// <summary>Whether a publisher may answer. Otherwise a requester could name any subject as its reply, and divert what others publish there.</summary>
     public bool Takes(IPublisher? publisher)
     {
         if (publisher is not { Kind: ConnectionKind.Client })

@@ -56,7 +56,7 @@ internal static class SuperClusterSchema
             .Means("The same, and dial only the URLs in `gateways`, none that other servers name. Not in nats-server.", "false")
             .ReloadsLines("IgnoresDiscovered"),
         Option.Int32<SuperClusterOptions>("connect_retries", (s, value) => s with { ConnectRetries = Math.Max(value, 0) })
-            .Means("Further attempts to connect to a cluster that another server named. One that was reached once is dialed until a reload.", "0").ReloadsLines("ConnectRetries"),
+            .Means("Further attempts to connect to a cluster that another server named, and that was never reached.", "0").ReloadsLines("ConnectRetries"),
         Option.Boolean<SuperClusterOptions>("connect_backoff", (s, value) => s with { BacksOff = value })
             .Means("Let the pause between attempts grow to 30 seconds instead of 1.", "false"),
         Option.Duration<SuperClusterOptions>("ping_interval", (s, value) => value > TimeSpan.Zero ? s with { PingInterval = value } : s)
