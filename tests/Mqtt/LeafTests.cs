@@ -26,6 +26,25 @@ public sealed class LeafTests
             """);
         await using var edge = await ServerProcess.StartAsync(launch);
 
+        await AssertEachMessageOnceAsync(edgePort, hubPort);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("domain: west")]
+    public async Task Sessions_in_two_regions_get_each_message_once(string domain)
+    {
+        var (east, west) = (FreePort.Find(), FreePort.Find());
+        await using var regions = await Regions.StartAsync(Plan("east", east, ""), Plan("west", west, domain));
+
+        await AssertEachMessageOnceAsync(east, west);
+
+        static RegionPlan Plan(string name, int port, string domain) =>
+            new(name) { Settings = $"jetstream {{\nstore_dir: store\n{domain}\n}}\nmqtt {{ listen: \"127.0.0.1:{port}\" }}" };
+    }
+
+    private static async Task AssertEachMessageOnceAsync(int edgePort, int hubPort)
+    {
         foreach (var (from, to, topic) in (ValueTuple<int, int, string>[])[(edgePort, hubPort, "up"), (hubPort, edgePort, "down")])
         {
             var hello = Hello.Lasting();

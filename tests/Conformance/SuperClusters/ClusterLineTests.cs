@@ -98,6 +98,19 @@ public sealed class ClusterLineTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Stage", "long")]
+    public async Task Clusters_that_have_forgotten_each_other_are_introduced_again()
+    {
+        using var north = new FarServer("north");
+        var server = await StartAsync(East);
+        await _west.AcceptAsync();
+        var line = await north.DialAsync(PortOf(server));
+        Assert.Contains("\"gateway\":\"west\"", await line.RoundTripAsync(), StringComparison.Ordinal);
+
+        await Site.UntilAsync(async () => (await line.RoundTripAsync()).Contains("\"gateway\":\"west\"", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task JetStream_stays_on_its_side_of_a_line_to_nats_server()
     {
         const string Kept = "$JS.API.INFO $KV.b.k $OBJ.b.C.x";

@@ -197,13 +197,22 @@ public sealed class SuperClusterMesh : IClusterName
             _clusters.GetValueOrDefault(line.Terms.Cluster)?.Terms ??= line.Terms;
             // A route may have come since the greeting.
             line.Send(_description.Describe().ToLine());
-            foreach (var other in _clusters.Values.Where(other => other.Name != line.Terms.Cluster && other.Refusal is null))
-            {
-                line.Send(_description.Name(other.Name, AddressesOf(other)).ToLine());
-            }
+            Introduce(_clusters.Values.Where(static other => other.Refusal is null), line);
         }
 
         Changed?.Invoke();
+    }
+
+    /// <summary>Names the clusters in reach again. Two that have only discovered each other forget that when their own line is down.</summary>
+    internal void Gossip()
+    {
+        lock (_gate)
+        {
+            foreach (var line in _inbound)
+            {
+                Introduce(_clusters.Values.Where(static other => other.Outbound is not null), line);
+            }
+        }
     }
 
     /// <summary>Registers a line that this server has dialed, once the other server has answered on it.</summary>
@@ -393,6 +402,14 @@ public sealed class SuperClusterMesh : IClusterName
     {
         var gossip = _description.Name(cluster.Name, AddressesOf(cluster));
         route.Send((gossip with { ServerId = "GW" + gossip.ServerId }).ToLine());
+    }
+
+    private void Introduce(IEnumerable<RemoteCluster> clusters, ClusterConnection line)
+    {
+        foreach (var cluster in clusters.Where(cluster => cluster.Name != line.Terms.Cluster))
+        {
+            line.Send(_description.Name(cluster.Name, AddressesOf(cluster)).ToLine());
+        }
     }
 
     private string[] AddressesOf(RemoteCluster cluster) => Array.ConvertAll(UrlsOf(cluster), static url => url.Address);

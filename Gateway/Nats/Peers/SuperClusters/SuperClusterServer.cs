@@ -11,6 +11,9 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 internal sealed partial class SuperClusterServer(
     ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, ReceiveBufferPool pool, LocalInterest interest) : BackgroundService
 {
+    private const int TicksPerGossip = 10;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
@@ -31,10 +34,14 @@ internal sealed partial class SuperClusterServer(
         }
 
         services.Mesh.Begin(cluster => Begin(cluster, stoppingToken));
-        while (!stoppingToken.IsCancellationRequested)
+        for (var tick = 1L; !stoppingToken.IsCancellationRequested; tick++)
         {
-            await Task.Delay(ReplyWays.Lifetime / 2, services.Peers.Time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Tick, services.Peers.Time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             interest.Ways!.Expire();
+            if (tick % TicksPerGossip == 0)
+            {
+                services.Mesh.Gossip();
+            }
         }
 
         Task dials;
