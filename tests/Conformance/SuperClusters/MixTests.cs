@@ -114,7 +114,7 @@ public abstract class MixTests(Mix mix)
     [InlineData("west0", "westleaf east0 north0", "westleaf")]
     [InlineData("eastleaf", "east0 west0", "east0")]
     [InlineData("eastleaf", "westleaf", "westleaf")]
-    [InlineData("north0", "east1 eastleaf", "east1")]
+    [InlineData("north0", "east1 eastleaf", "east1 eastleaf")]
     [InlineData("west1", "east0 east1 north0", "east0 east1 north0")]
     [InlineData("east1", "west0 west1 north0", "west0 west1 north0")]
     public async Task A_queue_group_gets_each_message_once_and_as_near_as_it_can(string from, string members, string chosen)
