@@ -60,4 +60,7 @@ public interface IStreamAdministration
 
     /// <summary>Publishes a message, and returns the JSON of the stream's ack; null if none came in time.</summary>
     Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload);
+
+    /// <summary>The streams of all clusters that share this JetStream; empty outside a super-cluster.</summary>
+    IReadOnlyList<StreamHome> ListHomes();
 }

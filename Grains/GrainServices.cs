@@ -125,6 +125,12 @@ public static class GrainServices
             services.AddSingleton(cipher);
         }
 
+        if (server.GetService<IServiceProviderIsService>()?.IsService(typeof(IOtherHomes)) == true)
+        {
+            // Asked for late, since the gateway is built on the silo's grains.
+            services.AddSingleton(_ => server.GetRequiredService<IOtherHomes>());
+        }
+
         services.AddSingleton<SessionDirectory>();
         services.AddSingleton<SessionRecovery>();
         services.AddSingleton<WildcardChannels>();

@@ -6,6 +6,7 @@ using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Monitoring;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
+using Bayou.Gateway.JetStream.Remote;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Peers.SuperClusters;
@@ -57,6 +58,7 @@ public sealed class JetStreamGateway : IDisposable
         service.Senders.Encryption = encryption;
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
+        var held = new HoldQuota(streaming.StartBufferBytes, time);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         SuperCluster = mesh is null || _hasStandbys
             ? null
@@ -73,7 +75,8 @@ public sealed class JetStreamGateway : IDisposable
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, settings, streaming, counts, identity, time);
-        Administration = new StreamAdministration(accounts, Find, time);
+        Administration = new StreamAdministration(accounts, _catalog, Find, time);
+        OtherHomes = new OtherHomes(SuperCluster, accounts, account => new MovingStreams(Find(account).Streams, grains, time), grains);
         RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time) { SuperCluster = SuperCluster };
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
@@ -94,6 +97,8 @@ public sealed class JetStreamGateway : IDisposable
                 streaming.SenderSubjects.Count > 0 ? service.Senders : null)
             {
                 HasQuota = () => api.Streams.Account.HasByteLimit,
+                Handover = SuperCluster is not { } cluster ? null
+                    : (held, (home, in message) => cluster.Publishes.TrySend(home, api.Router, stream.Name, message)),
             };
         }
     }
@@ -103,9 +108,6 @@ public sealed class JetStreamGateway : IDisposable
 
     /// <summary>Completes when the cluster's streams are known here, so that messages to their subjects are stored.</summary>
     public Task Ready => _catalog.Known;
-
-    /// <summary>The streams of all clusters of the super-cluster; null for a cluster by itself.</summary>
-    public DirectoryView? Directory => SuperCluster?.Directory.View;
 
     internal SuperCluster? SuperCluster { get; }
 
@@ -118,15 +120,14 @@ public sealed class JetStreamGateway : IDisposable
 
     internal IRemoteStreams RemoteStreams { get; }
 
+    internal IOtherHomes OtherHomes { get; }
+
     public void Dispose()
     {
         _advisories?.Dispose();
         _catalog.Dispose();
         _stopping.Cancel();
     }
-
-    /// <summary>Whether another cluster shares this one's JetStream, and is in reach.</summary>
-    public bool Reaches(string cluster) => SuperCluster?.Calls.Reaches(cluster) == true;
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
     /// <param name="hasCluster">

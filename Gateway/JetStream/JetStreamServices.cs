@@ -43,6 +43,7 @@ public static class JetStreamServices
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().RemoteStreams)
+        .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().OtherHomes)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
 
     /// <summary>Adds store and forward for the remotes of a leaf; nothing on a server without leaves. Call after <see cref="AddJetStreamGateway"/>.</summary>

@@ -56,14 +56,9 @@ public interface INatsLine
 /// <summary>A message of a <see cref="INatsLine"/>, with its header block as it was sent.</summary>
 public readonly record struct LineMessage(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload);
 
-/// <summary>
-/// An account on the server that this one is to replace. Nothing there is changed. Calls fail with an <see cref="IOException"/> if it does not answer.
-/// </summary>
-public interface IOldAccount : IAsyncDisposable
+/// <summary>Reads the streams that move here. Calls fail with an <see cref="IOException"/> if their server does not answer.</summary>
+public interface IOldStreams
 {
-    /// <summary>The streams by name; null for one that exists and does not answer.</summary>
-    Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end);
-
     /// <summary>Null only if the server says that there is no such stream.</summary>
     Task<OldStream?> FindAsync(string name, CancellationToken end);
 
@@ -72,6 +67,13 @@ public interface IOldAccount : IAsyncDisposable
 
     /// <summary>The sequences that have no message any more, in order.</summary>
     IAsyncEnumerable<SequenceRange> ListRemovedAsync(OldStream stream, CancellationToken end);
+}
+
+/// <summary>An account on the server that this one is to replace. Nothing there is changed.</summary>
+public interface IOldAccount : IOldStreams, IAsyncDisposable
+{
+    /// <summary>The streams by name; null for one that exists and does not answer.</summary>
+    Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end);
 
     /// <summary>Creates the stream that moves in, or gives it the present configuration. Returns the reason if it cannot.</summary>
     Task<string?> PutCopyAsync(OldStream stream, bool dryRun);

@@ -62,6 +62,13 @@ public interface IStreamGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("InspectDurables")]
     Task<MirroredDurable[]?> InspectDurablesAsync();
 
+    /// <summary>
+    /// Holds the stream still for the version of its settings that asks for it, and returns the state of its log. Null if messages keep coming, or if a later
+    /// hold has begun.
+    /// </summary>
+    [Alias("Hold")]
+    Task<BatchBytes?> HoldAsync(ulong hold);
+
     /// <summary>Creates a consumer, or changes the one of this name, as far as <paramref name="intent"/> allows.</summary>
     [Alias("PutConsumer")]
     Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent);
@@ -175,6 +182,9 @@ public sealed record StreamStats
 
     /// <summary>Null unless they were requested, if the stream knows no ids, and from an older server.</summary>
     [Id(31)] public GoneIdPage? GoneIds { get; init; }
+
+    /// <summary>Null unless the stream moves to another cluster, and that cluster has been asked.</summary>
+    [Id(40)] public MoveProgress? Move { get; init; }
 }
 
 /// <summary>

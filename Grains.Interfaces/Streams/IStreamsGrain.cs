@@ -11,6 +11,10 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     [Alias("Create")]
     Task<StreamChange> CreateAsync(StreamSettings stream);
 
+    /// <summary>Says whether enough servers suit the replicas of a new stream, and creates nothing.</summary>
+    [Alias("Check")]
+    Task<StreamChange> CheckAsync(StreamSettings stream);
+
     /// <summary>Changes the settings of the stream of this name.</summary>
     [Alias("Update")]
     Task<StreamChange> UpdateAsync(StreamSettings stream);
@@ -114,6 +118,9 @@ public enum StreamOutcome
 
     /// <summary>No replica of the stream is on its way to another server.</summary>
     NoMove,
+
+    /// <summary>The stream moves to another cluster, or has changed since the caller read it.</summary>
+    Changed,
 }
 
 /// <summary>Changes among the streams.</summary>

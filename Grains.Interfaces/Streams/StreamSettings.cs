@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Interfaces.Streams;
 
@@ -133,10 +134,30 @@ public sealed record StreamSettings
     };
 
     /// <summary>
-    /// Whether the stream follows its namesake on the server that this one is to replace. Until that is finished only <see cref="Config"/> has its subjects,
-    /// limits and origins, so that it holds just what the other one holds.
+    /// Whether the stream follows its namesake on the server that this one is to replace, or in the cluster that it leaves. Until that is finished only
+    /// <see cref="Config"/> has its subjects, limits and origins, so that it holds just what the other one holds.
     /// </summary>
     public bool IsMovingIn => Mirror is { IsOnOldServer: true };
+
+    /// <summary>The stream's move from or to another cluster; null for none. Meanwhile the settings change only by updates that name their version.</summary>
+    [Id(40)] public StreamMove? Move { get; init; }
+
+    /// <summary>Whether the stream is being handed over to another cluster, so that its clients have to wait.</summary>
+    public bool IsHeld => Move is { Stage: not MoveStage.Copying };
+
+    /// <summary>The settings of this stream while it is moving in.</summary>
+    public StreamSettings ForMove() => new()
+    {
+        Name = Name,
+        Channel = Channel,
+        Replicas = Replicas,
+        Tags = Tags,
+        DuplicateWindow = DuplicateWindow,
+        IsCompressed = IsCompressed,
+        Created = Created,
+        Config = Config,
+        Mirror = new StreamSource { Name = ChannelKey.Parse(Name).Name, IsOnOldServer = true },
+    };
 
     private bool Says(ReadOnlySpan<byte> field, ReadOnlySpan<byte> quoted)
     {

@@ -99,6 +99,9 @@ public sealed record ExcerptRequest(
 
     /// <summary>The consumer by which the stream reads; null for none.</summary>
     [Id(5)] public string? Consumer { get; init; }
+
+    /// <summary>Whether the excerpt is to have <see cref="StreamExcerpt.GoneIds"/>.</summary>
+    [Id(10)] public bool WantsGoneIds { get; init; }
 }
 
 /// <summary>The report of a copying stream to its origin. A position alone does not say that a message was stored, nor of which stream it is.</summary>
@@ -138,4 +141,7 @@ public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [
 
     /// <summary>From an external origin: it has new messages under sequences that were copied. They follow <see cref="Last"/>.</summary>
     [Id(6)] public bool IsReplaced { get; init; }
+
+    /// <summary>The ids that publishers may repeat, of the excerpt's messages that are gone; null if none were asked for or found.</summary>
+    [Id(10)] public GoneId[]? GoneIds { get; init; }
 }

@@ -37,6 +37,9 @@ public sealed partial class StreamsGrain(
         return await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
     }
 
+    public async Task<StreamChange> CheckAsync(StreamSettings stream) =>
+        (stream.Tags is null || host.Services.Peers.Current.Silos.Count == 1 ? null : await CheckTagsAsync(stream)) ?? new StreamChange(StreamOutcome.Done);
+
     public Task<StreamChange> UpdateAsync(StreamSettings stream) => ChangeAsync(stream, host.UpdateStreamAsync);
 
     public async Task<StreamChange> DeleteAsync(string name)

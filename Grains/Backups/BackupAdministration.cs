@@ -112,7 +112,7 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
 
     /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null
-        : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream) };
+        : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream with { Move = null }) };
 
     /// <summary>The streams whose messages this one copies.</summary>
     public IEnumerable<string> Origins => Placement.Stream is not { } stream ? []
@@ -124,7 +124,7 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
         Stream = StreamName,
         Group = Placement.Group.Value,
         Creation = Creation?.ToByteString() ?? ByteString.Empty,
-        IsUnfinished = Placement.Stream is { IsBeingRestored: true },
+        IsUnfinished = Placement.Stream is { IsBeingRestored: true } or { IsServed: false },
         KeepsIds = Placement.Stream is { DuplicateWindow.Ticks: > 0 },
     };
 }

@@ -18,6 +18,8 @@ internal static class ChannelDuties
         || machine.IsEnded
         || machine.HasActiveSubscription
         || machine.Mirror == MirrorStage.Copying
+        || machine.Hold != 0
+        || stream?.Move is not null
         || !machine.Erasing.IsEmpty
         || StreamCopiers.Copies(stream)
         || (machine.MessageCount > 0 && MayRemove(machine, stream, limits, retention))

@@ -54,8 +54,8 @@ public sealed partial class ChannelReplica
         return reader;
     }
 
-    /// <summary>Reads the ids within the duplicate window whose messages are gone, after a sequence. Reads from the disk, so not on the worker.</summary>
-    internal GoneIdPage ReadGoneIds(ulong after)
+    /// <summary>Reads the ids within the duplicate window whose messages are gone, between two sequences. Reads from the disk, so not on the worker.</summary>
+    internal GoneIdPage ReadGoneIds(ulong after, ulong until = ulong.MaxValue)
     {
         if (WindowStart is not { } since || (FirstSequence == 1 && _removed.Count == 0))
         {
@@ -65,13 +65,13 @@ public sealed partial class ChannelReplica
         var (ids, idBytes, searched) = (new List<GoneId>(), 0, 0L);
         using var reader = _log.OpenTrimmed(since);
         reader.Seek(Math.Max(after + 1, reader.NextSequence));
-        while (reader.TryRead(out var batch))
+        while (reader.NextSequence <= until && reader.TryRead(out var batch))
         {
             foreach (var record in batch)
             {
                 // A restore brings ids back as headers. One that no header can spell is the server's own, as that of a dead letter.
                 if (record.Sequence > after && batch.Timestamp >= since && !record.MessageId.IsEmpty && !record.MessageId.ContainsAny("\r\n"u8)
-                    && IsDeleted(record.Sequence))
+                    && record.Sequence <= until && IsDeleted(record.Sequence))
                 {
                     ids.Add(new GoneId(record.Sequence, batch.Timestamp, record.MessageId.ToArray()));
                     idBytes += record.MessageId.Length + (2 * sizeof(long));

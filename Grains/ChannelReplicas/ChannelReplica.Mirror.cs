@@ -96,6 +96,14 @@ public sealed partial class ChannelReplica
         commands.Add(new Channels.Log.ChannelCommand { BeginMirror = new Channels.Log.BeginMirror { FirstSequence = firstSequence } }.ToByteArray());
     }
 
+    private void EndMirrorIfPromoted()
+    {
+        if (IsStillMirror)
+        {
+            _replica.Propose(EndOfMirror.ToByteArray());
+        }
+    }
+
     private static ReplicaUnavailableException OutOfOrder(string problem) => new(problem) { Reason = ReplicaUnavailability.OutOfOrder };
 
     private void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands, bool isOwn = false)

@@ -96,6 +96,11 @@ public sealed partial class ChannelReplica
             return;
         }
 
+        if (IsResting)
+        {
+            return;
+        }
+
         if (IsReading)
         {
             // Until this leader has read the stream, it does not know what a trim must record about the trimmed messages for the next leader.

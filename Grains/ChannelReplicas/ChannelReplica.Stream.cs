@@ -68,7 +68,7 @@ public sealed partial class ChannelReplica
             MaxAge = stream.MaxAge,
             MaxSubscriptions = stream.MaxConsumers,
         };
-        var isNew = _stream is null;
+        var (isNew, hasArrived) = (_stream is null, _stream is { IsArriving: true } && !stream.IsArriving);
         _stream = stream;
         _asksForSpeed = stream.AsksForSpeed();
         if (isNew)
@@ -93,12 +93,25 @@ public sealed partial class ChannelReplica
             {
                 ReadStream(stream, tail);
             }
+
+            ReleaseIfDue();
+        }
+
+        if (hasArrived && IsLeading)
+        {
+            _replica.Post(new WorkerAction(_ => EndMirrorIfPromoted()));
+            Resume();
         }
     }
 
-    /// <summary>As the leader: holds a proposal back until enough of the stream is read. False if enough is read, or the channel is not a stream.</summary>
+    /// <summary>As the leader: holds a proposal back until enough of the stream is read, or refuses it for a move. False if it may be proposed now.</summary>
     internal bool Holds(Proposal proposal)
     {
+        if (RefusesWhileStill(proposal))
+        {
+            return true;
+        }
+
         if (!IsReading && !(AwaitsGap && proposal is PublishProposal))
         {
             return false;
@@ -170,7 +183,7 @@ public sealed partial class ChannelReplica
             }
 
             // Another silo that led meanwhile could have a newer message than what is found here.
-            if (HoldsLease && !IsEnded && await MessageLookup.FindAsync(this, query) is var found && HoldsLease)
+            if (HoldsLease && !IsEnded && !IsStill && await MessageLookup.FindAsync(this, query) is var found && HoldsLease)
             {
                 return query.Shorten(found);
             }
@@ -400,7 +413,7 @@ public sealed partial class ChannelReplica
     }
 
     /// <summary>As the leader: whether messages may be no longer needed, or over the limit of their subject, and no removal is under way.</summary>
-    private bool MustRemove => _tail?.Stream is { MayHaveExcess: true } or { Interest.IsDue: true } && !_isRemoving;
+    private bool MustRemove => _tail?.Stream is { MayHaveExcess: true } or { Interest.IsDue: true } && !_isRemoving && !IsResting;
 
     /// <summary>As the leader: starts removing messages that are no longer needed or over their subject's limit, one proposal at a time.</summary>
     private void RemoveDone()

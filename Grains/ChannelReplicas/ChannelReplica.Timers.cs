@@ -49,7 +49,7 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader: starts a turn of the stream's timers if something is due.</summary>
     private void RunTimers()
     {
-        if (_tail?.Stream?.Timers is not { } timers || _isTurnUnderWay)
+        if (_tail?.Stream?.Timers is not { } timers || _isTurnUnderWay || IsResting)
         {
             return;
         }
@@ -66,7 +66,7 @@ public sealed partial class ChannelReplica
     {
         var now = NowNanoseconds;
         var hasRoom = !_tail!.IsMirror && !_services.Store.IsNearlyFull && Quota?.TryTake(1) != false;
-        if (_tail.Stream?.Timers is { } timers && timers.NextDue <= now && timers.Run(now, hasRoom) is { IsEmpty: false } batch)
+        if (_tail.Stream?.Timers is { } timers && !IsResting && timers.NextDue <= now && timers.Run(now, hasRoom) is { IsEmpty: false } batch)
         {
             Prepare(batch, term, now, commands, isOwn: true);
         }

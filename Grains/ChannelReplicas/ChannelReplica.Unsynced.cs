@@ -35,8 +35,8 @@ public sealed partial class ChannelReplica
     /// <exception cref="ReplicaUnavailableException">The stream has ended or stopped.</exception>
     internal async Task LeaveOutUnsyncedAsync()
     {
-        // Any proposal makes the replica lead and read its stream, and the gap is the first thing that it proposes then.
-        await RemoveAsync(static _ => 0);
+        // Any query makes the replica lead and read its stream, and the gap is the first thing that it proposes then.
+        await QueryStreamAsync(static _ => true);
         await await _replica.QueryAsync(() => _leavingOut);
     }
 

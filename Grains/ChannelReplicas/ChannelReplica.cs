@@ -30,7 +30,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <summary>Pause between two reports to the metadata that the channel has ended.</summary>
     private static readonly TimeSpan EndedPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Answer to proposals that came after the channel's end.</summary>
+    /// <summary>Answer to proposals that came after the channel's end, or in a hold.</summary>
     private static readonly object Refused = new();
 
     private readonly ChannelLimits _limits;
@@ -247,7 +247,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     }
 
     /// <summary>
-    /// Calls <paramref name="onDeposed"/>, which must not block, when this silo ceases to lead the channel, until the result is disposed.
+    /// Calls <paramref name="onDeposed"/>, which must not block, when this silo ceases to lead the channel or holds it, until the result is disposed.
     /// </summary>
     public IDisposable ListenForEnd(Action onDeposed) => _ends.Add(onDeposed);
 
@@ -371,6 +371,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             return;
         }
 
+        ReleaseIfDue();
         if (KnowsSettings)
         {
             ProposeEnd();
@@ -380,11 +381,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         ProposeCompaction();
         RemoveDone();
         RunTimers();
-        if (IsStillMirror)
-        {
-            _replica.Propose(EndOfMirror.ToByteArray());
-        }
-
+        EndMirrorIfPromoted();
         if (_machine.Producers.Count > MaxSilentProducers && SilentProducers() is { } forget)
         {
             _replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
@@ -392,7 +389,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     }
 
     TimeSpan? IReplicatedStateMachine.UntilDue() =>
-        _machine.IsEnded ? EndedPause
+        _machine.IsEnded || IsResting ? EndedPause
         : Sooner(
             Sooner(UntilCompaction, _tail!.UntilForgotten(NowNanoseconds)),
             Sooner(Sooner(_tail.UntilExpiry(NowNanoseconds), UntilTimers), UntilUnused));
@@ -490,13 +487,13 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             Compact(index, compact);
         }
 
-        _tail?.Stream?.Interest?.OnApplying(command);
-
-        if (!_machine.Apply(command))
+        if (_machine.Refuses(command))
         {
             return Refused;
         }
 
+        _tail?.Stream?.Interest?.OnApplying(command);
+        _machine.Apply(command);
         _replica.Guard((Channel: this, Command: command), static applied => applied.Channel.OnCommandApplied(applied.Command));
         return null;
     }
@@ -523,6 +520,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             case ChannelCommand.CommandOneofCase.EndMirror:
                 OnMirrorChanged();
                 NoteUse();
+                break;
+            case ChannelCommand.CommandOneofCase.SetHold:
+                OnHoldChanged();
                 break;
             case ChannelCommand.CommandOneofCase.End when _machine.IsEnded:
                 OnEnded(isUnused: !command.End.WithMessages);

@@ -67,6 +67,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Whether the channel mirrors one on another server, and takes messages only from there.</summary>
     public bool IsMirror { get; private set; } = machine.Mirror == MirrorStage.Copying;
 
+    /// <inheritdoc cref="ChannelStateMachine.Hold"/>
+    public ulong Hold { get; set; } = machine.Hold;
+
     /// <summary>Makes the channel a mirror that continues at a sequence. If that skips sequences, the earlier messages are dropped.</summary>
     public void BeginMirror(ulong firstSequence)
     {

@@ -37,6 +37,14 @@ internal static class StreamExcerpts
         return new StreamExcerpt([.. messages], after, channel.CountAfter(after)) { IsOfWorkQueue = channel.Stream?.Retention == StreamRetention.WorkQueue };
     }
 
+    /// <summary>Adds the ids of the messages that are gone by now, and ends the excerpt where a page of them ends.</summary>
+    public static StreamExcerpt WithGoneIds(ChannelReplica channel, ulong after, StreamExcerpt excerpt)
+    {
+        var page = channel.ReadGoneIds(after, excerpt.Last);
+        var last = Math.Min(page.Last, excerpt.Last);
+        return excerpt with { Messages = Array.FindAll(excerpt.Messages, message => message.Sequence <= last), Last = last, GoneIds = page.Ids };
+    }
+
     /// <summary>Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages.</summary>
     public static async Task<StreamExcerpt> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after)
     {

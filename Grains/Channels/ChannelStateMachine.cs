@@ -59,6 +59,12 @@ public sealed class ChannelStateMachine
     /// <summary>The channel's stage as a mirror of a channel on another server.</summary>
     public MirrorStage Mirror { get; private set; }
 
+    /// <summary>The hold in which the stream stands still for its move to another cluster; 0 for none.</summary>
+    internal ulong Hold { get; private set; }
+
+    /// <summary>The hold at the stream's old home from which it has its consumers; 0 if it has not moved here.</summary>
+    internal ulong Adopted { get; private set; }
+
     /// <summary>Subscriptions that count against <c>max_subs</c>: every member, and every durable without one.</summary>
     public int SubscriptionCount => _subscriptions.PlaceCount;
 
@@ -177,10 +183,17 @@ public sealed class ChannelStateMachine
         return true;
     }
 
-    /// <summary>Applies a command other than a batch. False if the channel has ended.</summary>
+    /// <summary>
+    /// Whether a command comes too late. Deliveries propose from their own threads, so a change of a consumer may get behind a hold.
+    /// </summary>
+    internal bool Refuses(ChannelCommand command) => IsEnded || (Hold != 0 && command.CommandCase is ChannelCommand.CommandOneofCase.Progress
+        or ChannelCommand.CommandOneofCase.CreateSubscription or ChannelCommand.CommandOneofCase.RemoveSubscription
+        or ChannelCommand.CommandOneofCase.ChangeConsumer or ChannelCommand.CommandOneofCase.ResetConsumer or ChannelCommand.CommandOneofCase.ReviveMessage);
+
+    /// <summary>Applies a command other than a batch. False if the channel <see cref="Refuses"/> it.</summary>
     internal bool Apply(ChannelCommand command)
     {
-        if (IsEnded)
+        if (Refuses(command))
         {
             return false;
         }
@@ -254,6 +267,12 @@ public sealed class ChannelStateMachine
             case ChannelCommand.CommandOneofCase.EndMirror:
                 EndMirror(command.EndMirror.Durables);
                 break;
+            case ChannelCommand.CommandOneofCase.SetHold:
+                Hold = command.SetHold.Hold;
+                break;
+            case ChannelCommand.CommandOneofCase.Adopt:
+                Adopt(command.Adopt);
+                break;
             default:
                 throw new InvalidOperationException($"The log of {new ChannelName(Name).Described} holds a command unknown here: {command.CommandCase}.");
         }
@@ -273,6 +292,8 @@ public sealed class ChannelStateMachine
             NextNumber = state.NextNumber,
             IsEnded = state.IsEnded,
             Mirror = (MirrorStage)state.Mirror,
+            Hold = state.Hold,
+            Adopted = state.Adopted,
         };
         foreach (var subscription in state.Subscriptions)
         {
@@ -320,6 +341,8 @@ public sealed class ChannelStateMachine
             NextNumber = NextNumber,
             IsEnded = IsEnded,
             Mirror = (uint)Mirror,
+            Hold = Hold,
+            Adopted = Adopted,
         };
         state.Subscriptions.AddRange(_subscriptions.All.Select(subscription => subscription.ToRecord()));
         state.Consumers.AddRange(_consumers.All.Select(consumer => consumer.ToRecord()));
@@ -419,6 +442,24 @@ public sealed class ChannelStateMachine
             Find(number)!.TrimBelow(FirstSequence);
             Find(number)!.CutBehind(LastSequence);
         }
+    }
+
+    /// <summary>A leader that was lost may repeat this for a stream that is open by now, where it must change nothing.</summary>
+    private void Adopt(Adopt state)
+    {
+        if (state.Hold <= Adopted)
+        {
+            return;
+        }
+
+        Adopted = state.Hold;
+        _consumers.All.Select(static consumer => consumer.Number).ToList().ForEach(_consumers.Remove);
+        foreach (var consumer in state.Consumers)
+        {
+            Create(new SubscriptionRecord(consumer) { Number = NextNumber });
+        }
+
+        Note(state.Schedules);
     }
 
     private void TrimTo(Trim trim)

@@ -19,6 +19,9 @@ internal sealed class StreamCopy(ChannelReplica channel)
     /// <summary>The last sequence of the copy.</summary>
     public ulong Last { get; private set; }
 
+    /// <summary>Whether a copy that has become empty writes gaps instead of beginning again, which would drop the ids of its removed messages.</summary>
+    public bool KeepsIds { get; init; }
+
     /// <summary>Passes a message of another stream, or of a backup, through the gate. An id that no record can hold stays in the headers alone.</summary>
     public static RecordFault Check(StoredMessage message, out NewRecord record, bool withId = true) => NewRecord.Check(
         message.EncodeSubject(), replyTo: [], withId && PublishHeaders.Read(message.Headers).MessageId is { Length: <= NewRecord.MaxNameBytes } id ? id : [],
@@ -62,7 +65,7 @@ internal sealed class StreamCopy(ChannelReplica channel)
     /// <summary>Moves the start of an empty copy to the sequence of its first message.</summary>
     private async Task BeginAtAsync(ulong first)
     {
-        if (_isEmpty && first > Last + 1)
+        if (_isEmpty && first > Last + 1 && !(KeepsIds && Last > 0))
         {
             await channel.BeginMirrorAsync(first);
             Last = first - 1;

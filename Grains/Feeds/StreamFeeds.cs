@@ -94,7 +94,7 @@ public sealed partial class StreamFeeds(
             }
         }
 
-        foreach (var newest in host.Registry.Streams.WithFeeds.Where(static stream => stream is { IsMovingIn: false, IsServed: true }))
+        foreach (var newest in host.Registry.Streams.WithFeeds.Where(static stream => stream is { IsMovingIn: false, IsServed: true, IsHeld: false }))
         {
             if (host.FindChannel(new ChannelName(StreamChannels.ChannelOf(newest))) is not { IsLeading: true, IsEnded: false } channel)
             {

@@ -65,7 +65,10 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         // A consumer is moved on after the answer, which therefore does not wait.
         await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamTimeout);
-        return channel.IsEnded ? null : StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin };
+        var excerpt = channel.IsEnded ? null : StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin };
+        return request.WantsGoneIds && excerpt is not null && (ulong)excerpt.Messages.Length < excerpt.Last - after
+            ? await ReadAsync(() => StreamExcerpts.WithGoneIds(channel, after, excerpt))
+            : excerpt;
     });
 
     public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
@@ -233,6 +236,6 @@ public sealed partial class ChannelGrain : IStreamGrain
         }
 
         await channel.RequireLeadingAsync(underLease);
-        return await ask(channel);
+        return channel.IsStill ? throw ChannelReplica.Moving() : await ask(channel);
     });
 }

@@ -42,6 +42,9 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     /// </summary>
     public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndTimeout, host.Services.Time);
 
+    /// <summary>Ends the deliveries of a channel that this silo goes on leading. Completes when all accepted acks are in its log.</summary>
+    internal Task EndAsync(GroupId channel) => _channels.TryGetValue(channel, out var led) ? led.EndAsync() : Task.CompletedTask;
+
     public void Dispose() => host.ChannelLed -= Begin;
 
     /// <summary>The delivery of a subscription; null if there is no such subscription.</summary>
@@ -150,14 +153,19 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
         }
     }
 
-    /// <summary>Starts a channel's deliveries. On the channel's worker.</summary>
+    /// <summary>Starts a channel's deliveries, unless it stands still for a move. On the channel's worker.</summary>
     private void Begin(ChannelReplica channel)
     {
+        channel.Replica.Staying = () => BeginIfLed(channel);
+        if (channel.IsStill)
+        {
+            return;
+        }
+
         var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Registry.Streams.Find, host.Services, logger);
         if (_channels.TryAdd(channel.Group, begun))
         {
             begun.Begin(() => _channels.TryRemove(new(channel.Group, begun)));
-            channel.Replica.Staying = () => BeginIfLed(channel);
         }
     }
 }

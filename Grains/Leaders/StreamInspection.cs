@@ -81,6 +81,7 @@ internal static class StreamInspection
             Followers = FollowersOf(group),
             Group = group,
             Origins = [.. channel.Feeds],
+            Move = channel.Stream?.Move is null ? null : channel.MoveProgress,
         };
     }
 

@@ -100,6 +100,13 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         return MetadataResult.Of(placement.Group);
     }
 
+    /// <summary>
+    /// Whether an update would undo a step of a move between clusters, or is such a step and comes too late. A client's update names no version.
+    /// </summary>
+    public bool IsOutdated(StreamRecord update) =>
+        _channels.GetValueOrDefault(StreamChannels.ChannelOf(update.Name))?.Stream is { } present && update.Version != present.Version
+        && (present.Move is not null || update.Move is not null || update is { Generation: > 0, Version: > 0 });
+
     /// <summary>Changes a stream's settings, and possibly its number of replicas.</summary>
     public MetadataResult Update(UpdateStream command, IEnumerable<SiloNumber> silos)
     {

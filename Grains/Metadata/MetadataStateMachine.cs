@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -159,6 +160,8 @@ public sealed class MetadataStateMachine
                 PlacementVersion++;
                 Level = Math.Max(Level, (int)command.RaiseLevel.Level);
                 return MetadataResult.Of(SiloNumber.None);
+            case MetadataCommand.CommandOneofCase.UpdateStream when _channels.IsOutdated(command.UpdateStream.Stream):
+                return MetadataResult.Refused(StreamOutcome.Changed, command.UpdateStream.Stream.Name);
             case MetadataCommand.CommandOneofCase.UpdateStream:
                 PlacementVersion++;
                 command.UpdateStream.Stream.Version = _nextVersion++;

@@ -21,6 +21,7 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.IsBeingRestored))]
     [MapperIgnoreSource(nameof(StreamSettings.IsMovingIn))]
+    [MapperIgnoreSource(nameof(StreamSettings.IsHeld))]
     [MapperIgnoreSource(nameof(StreamSettings.IsServed))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 
@@ -36,6 +37,10 @@ internal static partial class StreamCodec
     private static partial OriginRecord ToRecord(StreamSource source);
 
     private static partial StreamSource ToSource(OriginRecord record);
+
+    private static partial MoveRecord ToRecord(StreamMove move);
+
+    private static partial StreamMove ToMove(MoveRecord record);
 
     private static partial MappingRecord ToRecord(SubjectMapping mapping);
 

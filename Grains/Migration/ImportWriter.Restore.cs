@@ -116,6 +116,8 @@ public sealed partial class ImportWriter
                 $"The backup has messages of {new ChannelName(name).Described} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
         }
 
+        // A backup leaves a move to another cluster out.
+        machine.Apply(new ChannelCommand { SetHold = new SetHold() });
         RemoveReceivers(machine);
         Keep(group, index, machine);
 

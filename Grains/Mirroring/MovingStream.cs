@@ -8,8 +8,8 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Mirroring;
 
 /// <summary>
-/// Makes a stream that this silo leads hold what its namesake on the old server holds. The stream has no limits of its own meanwhile: it sees removals later
-/// than new messages, and would drop what the other one has kept.
+/// Makes a stream that this silo leads hold what its namesake on the old server, or in its old cluster, holds. The stream has no limits of its own meanwhile:
+/// it sees removals later than new messages, and would drop what the other one has kept.
 /// </summary>
 internal sealed class MovingStream(ChannelReplica channel, TimeProvider time)
 {
@@ -21,25 +21,28 @@ internal sealed class MovingStream(ChannelReplica channel, TimeProvider time)
     private OldState? _reached;
     private (long End, TimeSpan Duration) _search;
 
+    /// <inheritdoc cref="StreamCopy.KeepsIds"/>
+    public bool KeepsIds { get; init; }
+
     /// <summary>Whether the other stream has changed since this one was last made equal to it.</summary>
     public bool Lacks(OldStream old) => _reached != old.State;
 
     /// <summary>Copies new messages and removals.</summary>
     /// <exception cref="IOException">The other stream cannot be read, or is not the one that was copied.</exception>
-    public async Task CatchUpAsync(IOldAccount account, OldStream old, CancellationToken end)
+    public async Task CatchUpAsync(IOldStreams account, OldStream old, CancellationToken end)
     {
-        var copy = new StreamCopy(channel);
+        var copy = new StreamCopy(channel) { KeepsIds = KeepsIds };
         await copy.BeginAsync();
 
         // The copy may have read past the state in the list.
         old = old.State.Last < copy.Last && await account.FindAsync(old.Name, end) is { } newer && newer.Created == old.Created ? newer : old;
         await AppendAsync(account, old, copy, end);
-        if (channel.FirstSequence < old.State.First)
+        if (await channel.QueryAsync(static machine => machine.FirstSequence) < old.State.First)
         {
             await RemoveAsync(stream => stream.Purge(SubjectFilter.All, old.State.First, keep: 0));
         }
 
-        if ((ulong)channel.MessageCount - channel.CountAfter(old.State.Last) > old.State.Messages)
+        if (await channel.QueryAsync(machine => machine.CountMessages(1, old.State.Last)) > old.State.Messages)
         {
             if (time.GetElapsedTime(_search.End) < SearchPause * _search.Duration)
             {
@@ -57,7 +60,7 @@ internal sealed class MovingStream(ChannelReplica channel, TimeProvider time)
     private static IOException Diverged() => new("the other server has lost messages that are here; delete the stream here to have it copied again");
 
     /// <summary>Begins with the last message that is here, which exposes a server that has lost it and has used its sequence again.</summary>
-    private async Task AppendAsync(IOldAccount account, OldStream old, StreamCopy copy, CancellationToken end)
+    private async Task AppendAsync(IOldStreams account, OldStream old, StreamCopy copy, CancellationToken end)
     {
         var (last, lastTimestamp) = await channel.QueryAsync(static machine => (machine.LastSequence, machine.LastTimestamp));
         await foreach (var messages in account.ReadAsync(old, old.State.Last >= last ? Math.Max(1, last) - 1 : throw Diverged(), end))

@@ -114,7 +114,7 @@ public sealed partial class StreamMirror(
         [
             .. from old in listed.Values.OfType<OldStream>()
                let stream = host.Registry.Streams.Find(new ChannelKey(account, old.Name).ToString())
-               where stream is { IsMovingIn: true } && stream.Created == old.Created
+               where stream is { IsMovingIn: true, IsArriving: false } && stream.Created == old.Created
                let channel = host.FindChannel(new ChannelName(stream.Channel))
                where channel is { IsLeading: true, IsEnded: false, Stream.IsMovingIn: true } && copies.GetValueOrDefault(channel)?.Task.IsCompleted != false
                select (channel, old),
@@ -137,7 +137,7 @@ public sealed partial class StreamMirror(
         string account, IOldAccount there, Dictionary<string, OldStream?> listed, Dictionary<string, string> configs, CancellationToken end)
     {
         // An account without any stream may be a server that has lost its disk. Then the copies are all that is left.
-        foreach (var copy in host.Registry.Streams.WithFeeds.Where(stream => stream.IsMovingIn && listed.Count > 0))
+        foreach (var copy in host.Registry.Streams.WithFeeds.Where(stream => stream is { IsMovingIn: true, IsArriving: false } && listed.Count > 0))
         {
             var key = ChannelKey.Parse(copy.Name);
             if (key.Account == account && (!listed.TryGetValue(key.Name, out var old) || (old is not null && old.Created != copy.Created)))

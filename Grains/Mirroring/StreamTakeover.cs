@@ -88,7 +88,8 @@ public sealed partial class StreamTakeover(
         await accounts.ListAsync();
         var here = remote is null
             ? []
-            : (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
+            : (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).Where(static stream => !stream.IsArriving)
+                .ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
         var names = accounts.Names.Union(here.Values.Where(static stream => stream.IsMovingIn).Select(static stream => stream.Name), StringComparer.Ordinal);
         return await ForEachAsync(names.Order(StringComparer.Ordinal), async name =>
         {

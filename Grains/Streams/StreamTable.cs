@@ -11,6 +11,7 @@ internal sealed class StreamTable
 
     private readonly ConcurrentDictionary<string, StreamSettings> _byName = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, StreamSettings> _withFeeds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, StreamSettings> _moving = new(StringComparer.Ordinal);
 
     /// <summary>Gateways ask for the changes after each change, so finding them must not take a walk over all streams.</summary>
     private readonly SortedSet<(ulong Version, string Name)> _byVersion = new(Comparer<(ulong Version, string Name)>.Create(
@@ -37,6 +38,9 @@ internal sealed class StreamTable
     /// <summary>The streams that mirror or source others.</summary>
     public IEnumerable<StreamSettings> WithFeeds => _withFeeds.Select(static entry => entry.Value);
 
+    /// <summary>The streams that move from or to another cluster.</summary>
+    public IEnumerable<StreamSettings> Moving => _moving.Select(static entry => entry.Value);
+
     public StreamSettings? Find(string name) => _byName.GetValueOrDefault(name);
 
     public void Put(StreamSettings stream)
@@ -52,14 +56,8 @@ internal sealed class StreamTable
             _sorted = null;
             _byVersion.Add((stream.Version, stream.Name));
             _newest = Math.Max(_newest, stream.Version);
-            if (StreamCopiers.Copies(stream))
-            {
-                _withFeeds[stream.Name] = stream;
-            }
-            else
-            {
-                _withFeeds.TryRemove(stream.Name, out _);
-            }
+            List(_withFeeds, stream, StreamCopiers.Copies(stream));
+            List(_moving, stream, stream.Move is not null);
         }
     }
 
@@ -72,6 +70,7 @@ internal sealed class StreamTable
             {
                 _byVersion.Remove((stream.Version, stream.Name));
                 _withFeeds.TryRemove(stream.Name, out _);
+                _moving.TryRemove(stream.Name, out _);
                 _sorted = null;
                 _removed.Enqueue(new StreamVersion(stream.Name, stream.Version));
                 if (_removed.Count > MaxRemoved)
@@ -109,6 +108,18 @@ internal sealed class StreamTable
                 ? []
                 : [.. _byVersion.GetViewBetween((version + 1, ""), _byVersion.Max).Select(entry => _byName[entry.Name])];
             return (changed, _byVersion.Count, Math.Max(version, _complete));
+        }
+    }
+
+    private static void List(ConcurrentDictionary<string, StreamSettings> list, StreamSettings stream, bool belongs)
+    {
+        if (belongs)
+        {
+            list[stream.Name] = stream;
+        }
+        else
+        {
+            list.TryRemove(stream.Name, out _);
         }
     }
 }

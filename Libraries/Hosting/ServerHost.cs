@@ -7,6 +7,7 @@ using Bayou.Grains;
 using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Mirroring;
+using Bayou.Grains.Moves;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
@@ -112,7 +113,7 @@ internal static class ServerHost
         services.AddChannelServices().AddSingleton<ILocalGateway>(static provider => provider.GetRequiredService<StanGateway>());
         if (options.Gateway.JetStream.IsEnabled)
         {
-            services.AddHostedService<StreamFeeds>();
+            services.AddHostedService<StreamFeeds>().AddHostedService<StreamMoves>();
         }
 
         if (options.Streaming.Mirror is { CopiesChannels: true })

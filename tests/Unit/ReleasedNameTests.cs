@@ -16,7 +16,10 @@ public sealed class ReleasedNameTests
 
     [Fact]
     public void GrainTypes_DoNotDependOnTheNamesOfClasses() => Assert.Equal(
-        ["channel", "claims", "client", "connid", "directory", "encryption", "gatewayregistry", "monitoring", "page", "silo", "streams", "subscription"],
+        [
+            "channel", "claims", "client", "connid", "directory", "encryption", "gatewayregistry", "monitoring", "moves", "page", "silo", "streams",
+            "subscription",
+        ],
         GrainClasses.Select(static grain => grain.GetCustomAttribute<GrainTypeAttribute>()?.GetGrainType(null!, grain).ToString()).Order());
 
     [Fact]

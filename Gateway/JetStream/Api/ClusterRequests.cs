@@ -54,9 +54,9 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
         {
             ["ACCOUNT", "PURGE", var account] => (ApiOperation.AccountPurge, () => PurgeEverywhereAsync(account)),
             ["ACCOUNT", "STREAM", "MOVE", var account, var stream] =>
-                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => InClusterAsync(body, peer => MoveAsync(account, stream, peer)))),
+                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => MoveAsync(account, stream, body))),
             ["ACCOUNT", "STREAM", "CANCEL_MOVE", var account, var stream] =>
-                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => InClusterAsync("{}"u8.ToArray(), _ => CancelMoveAsync(account, stream)))),
+                (ApiOperation.StreamUpdate, () => AtHomeAsync(account, stream, () => CancelMoveAsync(account, stream, body))),
             ["META", "LEADER", "STEPDOWN"] => (ApiOperation.MetaLeaderStepdown, () => StepDownAsync(body)),
             ["META", "FORGET", var cluster] => (ApiOperation.MetaForget, () => ForgetAsync(cluster)),
             ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
@@ -111,7 +111,39 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
             ClusterName,
             placement => system.Streams.Account.StepDownAsync(channel: null, placement));
 
-    private async Task<object> MoveAsync(string account, string name, PeerRequest request)
+    /// <summary>In a super-cluster the stream leaves for a cluster that the request names, or for the nearest one with tags that this one lacks.</summary>
+    private async Task<object> MoveAsync(string account, string name, byte[] body)
+    {
+        if (SuperCluster is null || RequestBodies.Check<PeerRequest>(body) is not null || await FindAsync(account, name) is not { } stream)
+        {
+            return await InClusterAsync(body, peer => MoveReplicaAsync(account, name, peer));
+        }
+
+        var request = ApiJson.Read<PeerRequest>(body);
+        if (request is { Named: null, Cluster: { } cluster } && cluster != ClusterName)
+        {
+            return await find(account).Streams.MoveAwayAsync(stream, cluster, request.Tags);
+        }
+
+        var answer = await InClusterAsync(body, peer => MoveReplicaAsync(account, name, peer));
+        return request.Tags is not null && (answer.Equals(ApiErrors.PeerRemap) || answer.Equals(ApiErrors.ClusterRequired))
+            ? await find(account).Streams.MoveAwayAsync(stream, cluster: null, request.Tags)
+            : answer;
+    }
+
+    private async Task<object> CancelMoveAsync(string account, string name, byte[] body) =>
+        await FindAsync(account, name) is { Move: not null } stream
+            ? await find(account).Streams.CancelMoveAsync(stream, ApiJson.TryRead<PeerRequest>(body, out var request) && request.Force)
+        : SuperCluster is null && system.Streams.Account.ServerCount == 1 ? ApiErrors.ClusterRequired
+        : await CancelReplicaMoveAsync(account, name);
+
+    /// <summary>Asks the metadata, since an account that does not exist must not be made for the question.</summary>
+    private async Task<StreamSettings?> FindAsync(string account, string name) =>
+        ChannelKey.IsName(name) && await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is { IsServed: true } stream
+            ? AccountStreams.Shown(stream)
+            : null;
+
+    private async Task<object> MoveReplicaAsync(string account, string name, PeerRequest request)
     {
         if (!ChannelKey.IsName(name) || await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is not { } stream)
         {
@@ -125,7 +157,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
     }
 
     /// <summary>As in nats-server, a placement that has caused the move goes with it.</summary>
-    private async Task<object> CancelMoveAsync(string account, string name) =>
+    private async Task<object> CancelReplicaMoveAsync(string account, string name) =>
         !ChannelKey.IsName(name) ? ApiErrors.StreamNotFound : await Cluster.CancelMoveAsync(ChannelKey.PrefixOf(account) + name) switch
         {
             { Outcome: StreamOutcome.Done, Stream: { } stream, UnmetTags: null } => await find(account).Streams.DescribeAsync(AccountStreams.Shown(stream)),

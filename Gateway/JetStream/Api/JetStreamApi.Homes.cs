@@ -3,6 +3,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
@@ -76,6 +77,15 @@ internal sealed partial class JetStreamApi
         if (!cluster.Introduced.IsCompleted && IsUnknown(request.Stream))
         {
             await cluster.Introduced;
+        }
+
+        // A description is given even if the handover stands, since it says why.
+        var isInfo = request.Operation == ApiOperation.StreamInfo;
+        if (await Streams.Account.WaitForHandoverAsync(request.Stream, isInfo ? HandoverQueue.Limit / 4 : HandoverQueue.Limit) is { } move && !isInfo)
+        {
+            return request.Operation is ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet
+                ? ApiReply.Status("503")
+                : Conclude(call, ApiAnswer.Refuse(request.Operation, ApiErrors.StreamHeld(move.Cluster)));
         }
 
         try

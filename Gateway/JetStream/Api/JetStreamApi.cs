@@ -7,6 +7,7 @@ using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
@@ -381,7 +382,7 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Takes acks. A client that wants a reply gets an empty one once the ack is in the log, or a 503 status if no consumer takes the ack.</summary>
-    private sealed class Acks(JetStreamApi api, int hops = 0) : IInternalSubscriber
+    private sealed class Acks(JetStreamApi api, int hops = 0) : IInternalSubscriber, IHeldReceiver
     {
         private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);
         private readonly ConcurrentQueue<ConsumerAckCollector> _touched = new();
@@ -393,7 +394,24 @@ internal sealed partial class JetStreamApi
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
 
-        public void OnMessage(in PublishedMessage message)
+        public void OnMessage(in PublishedMessage message) => Take(message, wasHeld: false);
+
+        public void OnReadCompleted(IPublisher publisher) => Flush();
+
+        void IHeldReceiver.TakeHere(in PublishedMessage message)
+        {
+            Take(message, wasHeld: true);
+            Flush();
+        }
+
+        bool IHeldReceiver.TryPassOn(string cluster, in PublishedMessage message) => api.TrySend(cluster, message, hops);
+
+        void IHeldReceiver.GiveUp(string cluster, in PublishedMessage message)
+        {
+            // A client that asked for an answer times out, and the message is delivered again.
+        }
+
+        private void Take(in PublishedMessage message, bool wasHeld)
         {
             var client = api.ClientOf(message);
             var asked = message.ReplyTo.IsEmpty ? null : new Asked(Encoding.UTF8.GetString(message.Subject), Encoding.UTF8.GetString(message.ReplyTo));
@@ -431,6 +449,11 @@ internal sealed partial class JetStreamApi
                 return;
             }
 
+            if (!wasHeld && target.Held?.TryTake(message, this, sender: null) == true)
+            {
+                return;
+            }
+
             var reason = meaning == AckMeaning.Ended && !body.Argument.IsEmpty
                 ? Encoding.UTF8.GetString(body.Argument[..Math.Min(body.Argument.Length, DeadLetterHeaders.MaxDetailBytes)])
                 : null;
@@ -448,7 +471,7 @@ internal sealed partial class JetStreamApi
             }
         }
 
-        public void OnReadCompleted(IPublisher publisher)
+        private void Flush()
         {
             _last = null;
             while (_touched.TryDequeue(out var collector))
@@ -465,6 +488,7 @@ internal sealed partial class JetStreamApi
             (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api))
         {
             Home = api.SuperCluster is null ? null : api.FindHome(Encoding.UTF8.GetString(stream)),
+            Held = api.SuperCluster is null ? null : api.Streams.Account.FindHeld(Encoding.UTF8.GetString(stream)),
         };
 
         /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
@@ -510,6 +534,9 @@ internal sealed partial class JetStreamApi
         {
             /// <summary>The cluster that has the consumer's stream; null for this one.</summary>
             public string? Home { get; init; }
+
+            /// <summary>Keeps the acks back while the stream is handed over to another cluster.</summary>
+            public HandoverQueue? Held { get; init; }
         }
     }
 }

@@ -1,14 +1,17 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.JetStream.Api;
 
 /// <summary>Passes the operator's requests and messages to the JetStream of an account, so that they meet the same rules and audit as a client's.</summary>
-internal sealed class StreamAdministration(AccountTable accounts, Func<string, JetStreamApi> find, TimeProvider time) : IStreamAdministration
+internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog catalog, Func<string, JetStreamApi> find, TimeProvider time)
+    : IStreamAdministration
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
@@ -38,6 +41,34 @@ internal sealed class StreamAdministration(AccountTable accounts, Func<string, J
         {
             router.Unsubscribe(subscription);
         }
+    }
+
+    public IReadOnlyList<StreamHome> ListHomes()
+    {
+        if (catalog.SuperCluster is not { Directory.View: var view } cluster)
+        {
+            return [];
+        }
+
+        var conflicts = view.Conflicts.SelectMany(static conflict => new[] { (Entry: conflict.Older, conflict), (Entry: conflict.Younger, conflict) })
+            .ToLookup(static one => (one.Entry.Key, one.Entry.Home), static one => one.conflict);
+        return
+        [
+            .. view.Entries.Select(entry => new StreamHome
+            {
+                Name = entry.Key,
+                Home = entry.Home,
+                InReach = entry.Home == cluster.Name || cluster.Calls.Reaches(entry.Home),
+                Subjects = entry.Subjects,
+                MovingTo = catalog.Find(entry.Key) switch
+                {
+                    { IsArriving: true } => cluster.Name,
+                    { IsServed: true, Move: { } move } => move.Cluster,
+                    _ => null,
+                },
+                Conflict = conflicts[(entry.Key, entry.Home)].FirstOrDefault()?.ToString(),
+            }),
+        ];
     }
 
     /// <summary>Takes the stream's ack, and not the reply of a subscriber to the same subject.</summary>

@@ -84,6 +84,7 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerMaxDeliverBackoff = new(400, 10116, "max deliver is required to be > length of backoff values");
     public static readonly ApiError ConsumerReplicasExceedsStream = new(400, 10126, "consumer config replica count exceeds parent stream");
     public static readonly ApiError ConsumerNameContainsPathSeparators = new(400, 10127, "Consumer name can not contain path separators");
+    public static readonly ApiError StreamMoveAndScale = new(400, 10123, "can not move and scale a stream in a single update");
     public static readonly ApiError StreamMoveNotInProgress = new(400, 10129, "stream move not in progress");
     public static readonly ApiError StreamNameContainsPathSeparators = new(400, 10128, "Stream name can not contain path separators");
     public static readonly ApiError ConsumerCreateFilterSubjectMismatch =
@@ -203,6 +204,11 @@ internal static class ApiErrors
 
     public static ApiError HomeNotAvail(string cluster) =>
         ClusterNotAvail with { Description = $"{ClusterNotAvail.Description}: cluster {cluster} is out of reach" };
+
+    public static ApiError StreamHeld(string cluster) =>
+        ClusterNotAvail with { Description = $"{ClusterNotAvail.Description}: the stream is being handed over to cluster {cluster}" };
+
+    public static ApiError StreamMoveInProgress(string detail) => new(400, 10124, $"stream move already in progress: {detail}");
 
     public static ApiError StreamInvalidConfig(string reason) => new(500, 10052, reason);
 

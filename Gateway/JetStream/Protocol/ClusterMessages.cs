@@ -111,6 +111,12 @@ internal sealed record PeerRequest
 
     public IReadOnlyList<string>? Tags { get; init => field = Optional.Of(value); }
 
+    /// <summary>With a server, the cluster that has it. Without one, the cluster to which a stream is to move, which is Bayou's own meaning.</summary>
+    public string? Cluster { get; init => field = Optional.Of(value); }
+
+    /// <summary>Cancels the move of a stream that is given to another cluster. Bayou's own.</summary>
+    public bool Force { get; init; }
+
     [JsonIgnore]
     public string? Named => PeerId ?? Peer ?? Server;
 

@@ -26,6 +26,7 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreTarget(nameof(StreamSettings.Version))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsPromoted))]
+    [MapperIgnoreTarget(nameof(StreamSettings.Move))]
     [MapperIgnoreTarget(nameof(StreamSettings.Generation))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsArriving))]
     [MapperIgnoreTarget(nameof(StreamSettings.MovedTo))]

@@ -38,6 +38,9 @@ internal sealed record StreamInfo
     /// <summary>The streams that have the same messages, in a cluster.</summary>
     public IReadOnlyList<Alternate>? Alternates { get; init; }
 
+    /// <summary>The stream's move to another cluster. nats-server has no such field.</summary>
+    public MoveInfo? Move { get; init; }
+
     /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }
@@ -45,6 +48,13 @@ internal sealed record StreamInfo
     /// <summary>Set only in the answer to <c>CREATE</c>, even if the stream already existed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool DidCreate { get; init; }
+}
+
+/// <summary>A move to another cluster: its stage, the sequence up to which that cluster has the messages, and why it stands, if it does.</summary>
+internal sealed record MoveInfo(string Cluster, string Stage, ulong Copied, string? Problem)
+{
+    public static MoveInfo Of(StreamMove move, MoveProgress? progress) => new(
+        move.Cluster, move.Stage switch { MoveStage.Copying => "copying", MoveStage.Held => "held", _ => "given" }, progress?.Copied ?? 0, progress?.Trouble);
 }
 
 internal sealed record StreamState

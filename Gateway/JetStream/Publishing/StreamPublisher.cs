@@ -12,7 +12,7 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Publishing;
 
 /// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
-internal sealed class StreamPublisher(
+internal sealed partial class StreamPublisher(
     StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, Func<int, bool> isKnownToAll, PublishBacklog backlog,
     InternalPublishers replies, BatchQuota room, Advisories advisories, SenderPolicy? senders = null) : IInternalSubscriber, IPubAckWriter
 {
@@ -40,38 +40,9 @@ internal sealed class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
-        var rules = _rules;
-        var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
+        if (_held is not { } held || !held.TryTake(message, this, ConnectionOf(message)))
         {
-            // Before all checks, which must see the lines that are stored.
-            OnMessage(message with { Headers = own });
-        }
-        else if (headers.Features.HasFlag(PublishFeatures.Requester))
-        {
-            // Before all checks: the header is neither stored nor counted against a limit.
-            OnMessage(message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) });
-        }
-        else if (rules.IsOutbox && PublishRules.TryAdaptToOutbox(message, out var adapted))
-        {
-            OnMessage(adapted);
-        }
-        else if (headers.Features.HasFlag(PublishFeatures.Batch))
-        {
-            Atomic.OnMessage(message, headers, rules);
-        }
-        else if (FastReply.IsOne(message.ReplyTo))
-        {
-            Fast.OnMessage(message, headers, rules);
-        }
-        else if (rules.Prepare(message, headers, out var stored) is { } refusal)
-        {
-            Refuse(message, refusal);
-        }
-        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo))
-        {
-            Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
-            TellUnheard(message, PublishBacklog.IsFull);
+            Take(message);
         }
     }
 
@@ -119,7 +90,7 @@ internal sealed class StreamPublisher(
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
     public bool TryStore(StreamingConnection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        var connection = sender ?? (ReservedHeaders.IsEvent(message.Subject) ? _events : _server);
+        var connection = OnReadLoop(sender) ?? (ReservedHeaders.IsEvent(message.Subject) ? _events : _server);
         var channel = Open();
         connection.OnPublishIssued(message.Cost);
         if (channel.TryAdd(connection, message, ackInbox))
@@ -136,7 +107,7 @@ internal sealed class StreamPublisher(
     /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
     public bool TryStore(StreamingConnection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
     {
-        var (connection, channel) = (sender ?? _server, Open());
+        var (connection, channel) = (OnReadLoop(sender) ?? _server, Open());
         publishes.ForEach(publish => connection.OnPublishIssued(publish.Held.Message.Cost));
         if (channel.TryAddAlone(connection, publishes, acks, isSeries))
         {
@@ -190,6 +161,46 @@ internal sealed class StreamPublisher(
         ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
+
+    private void Take(in PublishedMessage message)
+    {
+        var rules = _rules;
+        var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
+        if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
+        {
+            // Before all checks, which must see the lines that are stored.
+            Take(message with { Headers = own });
+        }
+        else if (headers.Features.HasFlag(PublishFeatures.Requester))
+        {
+            // Before all checks: the header is neither stored nor counted against a limit.
+            Take(message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) });
+        }
+        else if (rules.IsOutbox && PublishRules.TryAdaptToOutbox(message, out var adapted))
+        {
+            Take(adapted);
+        }
+        else if (headers.Features.HasFlag(PublishFeatures.Batch))
+        {
+            Atomic.OnMessage(message, headers, rules);
+        }
+        else if (FastReply.IsOne(message.ReplyTo))
+        {
+            Fast.OnMessage(message, headers, rules);
+        }
+        else if (rules.Prepare(message, headers, out var stored) is { } refusal)
+        {
+            Refuse(message, refusal);
+        }
+        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo))
+        {
+            Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
+            TellUnheard(message, PublishBacklog.IsFull);
+        }
+    }
+
+    /// <summary>A connection counts its publishes on its read loop, so one that was held goes as this server's own.</summary>
+    private StreamingConnection? OnReadLoop(StreamingConnection? sender) => _held is { IsEndingHere: true } && sender is not null ? _server : sender;
 
     private void TellUnheard(in PublishedMessage message, string reason)
     {

@@ -40,23 +40,15 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         {
             [ChannelMetadataKeys.Copying] = "on",
         };
-        var wanted = SettingsCodec.ToSettings(config with { Metadata = marked }, known?.Channel ?? ChannelMetadataKeys.ChannelOf(config), old.Created);
-        var copy = new StreamSettings
-        {
-            Name = wanted.Name,
-            Channel = wanted.Channel,
-            Replicas = wanted.Replicas,
-            Tags = wanted.Tags,
-            DuplicateWindow = wanted.DuplicateWindow,
-            IsCompressed = wanted.IsCompressed,
-            Created = wanted.Created,
-            Config = wanted.Config,
-            Mirror = new StreamSource { Name = wanted.Name, IsOnOldServer = true },
-        };
+        var copy = SettingsCodec.ToSettings(config with { Metadata = marked }, known?.Channel ?? ChannelMetadataKeys.ChannelOf(config), old.Created).ForMove();
         return known?.Config.AsSpan().SequenceEqual(copy.Config) == true ? null
             : (await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins)
                 ?? await streams.FinishAsync(await (known is null ? streams.Account.CreateAsync(copy) : streams.Account.UpdateAsync(copy))))?.Description;
     }
+
+    /// <inheritdoc cref="IOtherHomes.CheckAsync"/>
+    public async Task<string?> CheckAsync(StreamSettings stream) =>
+        (await SettleAsync(Encoding.UTF8.GetString(ApiJson.Write(SettingsCodec.ConfigOf(stream))))).Problem;
 
     /// <summary>A consumer of the old server, beginning behind what it has acknowledged there.</summary>
     public ConsumerSettings ToSettings(OldStream stream, RemoteConsumer consumer, ConsumerConfig config)

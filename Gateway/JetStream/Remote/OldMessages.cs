@@ -18,7 +18,7 @@ internal static class OldMessages
     private const int TargetBytes = 2 << 20;
     private const int MaxSilentHeartbeats = 5;
 
-    /// <inheritdoc cref="IOldAccount.ReadAsync"/>
+    /// <inheritdoc cref="IOldStreams.ReadAsync"/>
     public static async IAsyncEnumerable<List<StoredMessage>> ReadAsync(
         RemoteApi api, OldStream stream, ulong after, bool needsPayloads, [EnumeratorCancellation] CancellationToken end)
     {

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
@@ -71,6 +72,33 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
     public StreamSettings? FindInCatalog(string name) =>
         ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null;
+
+    /// <summary>Finds a copy that was to move here from a cluster which no longer lists the stream; null for any other.</summary>
+    public StreamSettings? FindOrphan(string name) =>
+        ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { IsArriving: true } copy && FindHome(name) is null ? Shown(copy) : null;
+
+    /// <inheritdoc cref="StreamCatalog.FindHeld"/>
+    public HandoverQueue? FindHeld(string name) => SuperCluster is not null && ChannelKey.IsName(name) ? catalog.FindHeld(KeyOf(name)) : null;
+
+    /// <summary>Waits for the end of a stream's handover. Returns its move if that takes longer than the limit.</summary>
+    public async ValueTask<StreamMove?> WaitForHandoverAsync(string name, TimeSpan limit)
+    {
+        var begun = time.GetTimestamp();
+        for (var changed = catalog.Changed; FindInCatalog(name) is { IsHeld: true } held; changed = catalog.Changed)
+        {
+            if (limit - time.GetElapsedTime(begun) is not { Ticks: > 0 } rest)
+            {
+                return held.Move;
+            }
+
+            await changed.WaitAsync(rest, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc cref="IStreamsGrain.CheckAsync"/>
+    public Task<StreamChange> CheckAsync(StreamSettings stream) => Streams.CheckAsync(stream);
 
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => stream.IsServed && ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];

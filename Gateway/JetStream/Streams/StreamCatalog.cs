@@ -73,6 +73,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
 
+    /// <inheritdoc cref="StreamPublisher.Held"/>
+    public HandoverQueue? FindHeld(string name) => _streams.GetValueOrDefault(name)?.Publisher.Held;
+
     /// <summary>The publisher of a served stream, if it is in this account and has this subject; else null.</summary>
     public IInternalSubscriber? FindPublisher(SubjectRouter account, ReadOnlySpan<byte> name, ReadOnlySpan<byte> subject)
     {
@@ -228,6 +231,10 @@ internal sealed partial class StreamCatalog(
         var kept = known is not null && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
         kept?.Publisher.Change(stream);
         var publisher = kept?.Publisher ?? listen(stream);
+        (kept is null ? known?.Publisher : null)?.FollowMove(settings: null);
+
+        // Before the subscriptions change, so that no new publish overtakes those that were held.
+        publisher.FollowMove(stream);
         var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => (Encoding.UTF8.GetString(old.Subject), old.Scope));
         InterestScope[] scopes = SuperCluster is null || DirectoryEntry.IsRegional(stream.Name) ? [scope] : [scope, InterestScope.OtherDomains];
         InternalSubscription[] subscriptions =
@@ -273,6 +280,7 @@ internal sealed partial class StreamCatalog(
     {
         if (_streams.TryRemove(stream, out var entry))
         {
+            entry.Publisher.FollowMove(settings: null);
             Replace(stream, settings: null, entry.Router, entry.Subscriptions, []);
             entry.Acks?.Dispose();
             Senders?.Set(entry.Stream.Channel, isOn: false);

@@ -11,7 +11,7 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Streams;
 
 /// <summary>Answers API requests about streams and their messages.</summary>
-internal sealed class StreamRequests(
+internal sealed partial class StreamRequests(
     AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, CurrentSettings server, string serverName,
     TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
 {
@@ -47,6 +47,7 @@ internal sealed class StreamRequests(
             ApiOperation.StreamNames => await ListNamesAsync(body),
             ApiOperation.StreamList => await ListAsync(body),
             _ => await FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject.Operation, stream, body)
+                : subject.Operation == ApiOperation.StreamDelete && account.FindOrphan(subject.Stream) is { } copy ? await DeleteAsync(copy)
                 : subject.Operation == ApiOperation.StreamUpdate ? await RefuseUpdateAsync(subject.Stream, ApiJson.Read<StreamConfig>(body.Span))
                 : ApiErrors.StreamNotFound,
         };
@@ -118,8 +119,8 @@ internal sealed class StreamRequests(
         var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
-            return existing.IsMovingIn ? ApiErrors.StreamMovingIn
-                : !existing.IsServed ? ApiErrors.StreamNameExist
+            return !existing.IsServed ? ApiErrors.StreamNameExist
+                : existing.IsMovingIn ? ApiErrors.StreamMovingIn
                 : StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
                     ? await UnlessAbsentAsync(existing, () => DescribeAsync(existing)) with { DidCreate = true }
                 : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)
@@ -166,11 +167,6 @@ internal sealed class StreamRequests(
             .ToArray() is { Length: > 0 } unmet
             ? ErrorOf(new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet })
             : null;
-
-    private async Task<object> MoveAsync(StreamSettings stream, StreamConfig config, string target) =>
-        account.SuperCluster is not { Mover: { } mover } cluster || !cluster.Calls.Knows(target) ? ApiErrors.ClusterNoPeers
-        : !cluster.Calls.Reaches(target) ? ApiErrors.HomeNotAvail(target)
-        : await mover.MoveAsync(account.Name, stream, config, target);
 
     private async Task<ApiError?> RequireLevelAsync(StreamConfig config, bool isPromoted = false) =>
         config.Origins.Any(static origin => origin.External is not null) ? await account.RequireLevelAsync(FormatLevels.RemoteOrigins)
@@ -237,14 +233,19 @@ internal sealed class StreamRequests(
             return error;
         }
 
+        if (stream.Move is { } move)
+        {
+            return await UpdateMovingAsync(stream, move, config, body);
+        }
+
         if (FindOtherCluster(config) is { } target && target != current.Placement?.Cluster)
         {
             return await MoveAsync(stream, config, target);
         }
 
-        if (!(config.Placement?.Tags ?? []).SequenceEqual(current.Placement?.Tags ?? []) && CheckOwnTags(config) is { } unmet)
+        if (!(config.Placement?.Tags ?? []).SequenceEqual(current.Placement?.Tags ?? []) && await CheckTagsAsync(config) is { } unmet)
         {
-            return unmet;
+            return config.Placement?.Cluster is null ? await MoveToNearestAsync(stream, config, unmet) : unmet;
         }
 
         var isPromoted = stream.IsPromoted || (current.Mirror is not null && config.Mirror is null);
@@ -333,6 +334,7 @@ internal sealed class StreamRequests(
         StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + Explain(change.UnmetTags) },
         StreamOutcome.NoZones => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + ", server tag not unique" },
         StreamOutcome.NoMove => ApiErrors.StreamMoveNotInProgress,
+        StreamOutcome.Changed => ApiErrors.StreamUpdate("the stream has changed meanwhile, or moves to another cluster"),
         StreamOutcome.NoReplicaThere => ApiErrors.ClusterPeerNotMember,
         _ => ApiErrors.ClusterNotAvail with { Description = change.Reason.Length > 0 ? change.Reason : ApiErrors.ClusterNotAvail.Description },
     };
@@ -450,6 +452,7 @@ internal sealed class StreamRequests(
             Cluster = DescribeCluster(GroupOf(stats)) ?? new ClusterInfo { Name = ClusterName, Leader = serverName },
             Mirror = config.Mirror is { } mirror ? SourceInfo.Of(mirror, stats?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
             Sources = config.Sources?.Select((source, place) => SourceInfo.Of(source, stats?.Origins.ElementAtOrDefault(place), Now)).ToList(),
+            Move = stream.Move is { } move ? MoveInfo.Of(move, stats?.Move) : null,
             Time = Now,
         };
     }

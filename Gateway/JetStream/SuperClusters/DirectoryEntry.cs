@@ -40,6 +40,9 @@ public sealed record DirectoryEntry
 
     public bool NoAck { get; init; }
 
+    /// <summary>Whether acks remove its messages.</summary>
+    public bool RemovesAcknowledged { get; init; }
+
     public bool AllowDirect { get; init; }
 
     public bool MirrorDirect { get; init; }
@@ -79,6 +82,7 @@ public sealed record DirectoryEntry
             MaxBytes = Math.Max(0, config.MaxBytes),
             MaxMessageBytes = Math.Max(0, config.MaxMessageBytes),
             NoAck = config.NoAck,
+            RemovesAcknowledged = config.Retention != RetentionPolicy.Limits,
             AllowDirect = config.AllowDirect,
             MirrorDirect = config.MirrorDirect,
         };

@@ -66,6 +66,21 @@ public sealed class DirectoryView
 
     internal IEnumerable<DirectoryEntry> FindMirrors(string key) => _mirrors[key];
 
+    /// <summary>
+    /// Why one of this cluster's streams cannot move; null if it can. An origin whose acks remove messages knows a copy of its own cluster in another way than
+    /// one elsewhere, and in between would drop what the copy lacks.
+    /// </summary>
+    internal string? FindObstacleToMove(string key)
+    {
+        var copying =
+            from copy in _accounts[ChannelKey.Parse(key).Account]
+            from name in (copy.Sources ?? []).Select(static source => source.Name).Append(copy.Mirror).OfType<string>()
+            let origin = Find(ChannelKey.PrefixOf(copy.Account) + name)
+            where origin is { RemovesAcknowledged: true } && (copy.Key == key || origin.Key == key)
+            select $"stream {copy.Name} copies stream {origin.Name}, whose acks remove messages";
+        return _conflicts.Find(conflict => conflict.Older.Key == key || conflict.Younger.Key == key)?.ToString() ?? copying.FirstOrDefault();
+    }
+
     /// <summary>The subjects of other streams that take a message in place of this one.</summary>
     internal IEnumerable<string> FindPreferredSubjects(string key) => _preferred.GetValueOrDefault(key, []).SelectMany(static entry => entry.Subjects);
 

@@ -14,12 +14,9 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// Subscribes to the subjects of the streams that this cluster does not serve, and sends each publish to the stream's home. The client's server chooses one
 /// home, where interest would bring a message to every cluster that claims its subject. Changed under the directory's lock; read on any thread.
 /// </summary>
-internal sealed class PublishRoutes(string own, AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain)
+internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain)
 {
     private readonly ConcurrentDictionary<string, Route> _routes = new(StringComparer.Ordinal);
-
-    /// <summary>Finds the receiver of publishes for a stream that has this cluster as its home, but is not served yet. Without one they are refused.</summary>
-    public Func<string, IInternalSubscriber?>? Arrivals { get; set; }
 
     /// <summary>The entry of a stream that this cluster does not serve; null for one that it serves, or that does not exist.</summary>
     public DirectoryEntry? Find(string key) => _routes.GetValueOrDefault(key)?.Entry;
@@ -82,11 +79,7 @@ internal sealed class PublishRoutes(string own, AccountTable accounts, HomeCalls
     private void Send(Route route, in PublishedMessage message, byte[]? address)
     {
         var entry = route.Entry;
-        if (entry.Home == own && Arrivals?.Invoke(entry.Key) is { } holder)
-        {
-            holder.OnMessage(message);
-        }
-        else if (address is null || !calls.TrySend(entry.Home, route.Replies, message, address))
+        if (address is null || !calls.TrySend(entry.Home, route.Replies, message, address))
         {
             (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
             if (entry.NoAck || message.ReplyTo.IsEmpty)

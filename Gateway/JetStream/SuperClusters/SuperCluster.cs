@@ -1,9 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
@@ -39,7 +37,7 @@ internal sealed partial class SuperCluster
         Calls = new HomeCalls(mesh, isServing, settings, time);
         Stored = new StoredLists(grains, time);
         Exchange = new ListExchange(Name, Calls, Stored, grains, time, logger);
-        Publishes = new PublishRoutes(Name, accounts, Calls, backlog, domain);
+        Publishes = new PublishRoutes(accounts, Calls, backlog, domain);
         Directory = new StreamDirectory(Name, Stored, Exchange, Publishes);
         Names = new NameClaims(Directory, Exchange, Calls, grains, time);
         Usage = new RemoteUsage(Directory, Calls, grains, time);
@@ -61,9 +59,6 @@ internal sealed partial class SuperCluster
     public NameClaims Names { get; }
 
     public RemoteUsage Usage { get; }
-
-    /// <summary>Takes the updates that place a stream in another cluster. Without one they are refused.</summary>
-    public IStreamMover? Mover { get; set; }
 
     /// <summary>Completes when the stored lists are known here.</summary>
     public Task Loaded => _loaded.Task;
@@ -154,11 +149,4 @@ internal sealed partial class SuperCluster
 
     [LoggerMessage(3302, LogLevel.Warning, "Reading the stored streams of other clusters failed, retrying")]
     private partial void LogNotFollowed(Exception exception);
-}
-
-/// <summary>Moves streams to other clusters.</summary>
-internal interface IStreamMover
-{
-    /// <summary>Answers an update, which has passed all rules, that places a stream of this cluster in another one that is in reach.</summary>
-    Task<object> MoveAsync(string account, StreamSettings stream, StreamConfig config, string cluster);
 }

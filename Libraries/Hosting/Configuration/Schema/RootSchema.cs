@@ -67,7 +67,7 @@ internal static class RootSchema
             .Means("Time without a majority of the cluster after which streaming requests are refused.", "2s"),
         Option.Integer<ServerOptions>("start_buffer", (o, value) => o with { Streaming = o.Streaming with { StartBufferBytes = value } })
             .Within(0, long.MaxValue)
-            .Means("Bytes that streaming clients may send before the server is ready; more is refused.", "64MiB"),
+            .Means("Bytes that streaming clients may send before the server is ready, or to streams that are being handed over; more is refused.", "64MiB"),
         Option.Duration<ServerOptions>("scrub_interval", (o, value) => o with { ScrubInterval = value })
             .Means("Time in which all data on disk are read and checked once, at 8 MiB/s at most; 0 turns it off.", "168h"),
         Option.Integer<ServerOptions>("compaction_rate", (o, value) => o with { CompactionRate = value })
