@@ -29,6 +29,7 @@ public static class AdministrationEndpoints
         ActivatorUtilities.CreateInstance<MirrorEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ClientEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ListEndpoints>(endpoints.ServiceProvider).Map(endpoints);
+        ActivatorUtilities.CreateInstance<RegionEndpoints>(endpoints.ServiceProvider).Map(endpoints);
         ActivatorUtilities.CreateInstance<StreamEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ConsumerEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<DeadLetterEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);

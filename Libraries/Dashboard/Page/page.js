@@ -10,6 +10,7 @@ import * as list from "./list.js";
 import * as messages from "./messages.js";
 import { read } from "./server.js";
 import { leaves } from "./leaves.js";
+import { regions, regionTroubles } from "./regions.js";
 import { alarm, servers, troubles } from "./servers.js";
 import { consumer, consumers, stream, streams } from "./streams.js";
 import { show, showBelow, showFacts } from "./table.js";
@@ -27,6 +28,8 @@ const interval = () => isLarge() ? 5000 : 2000;
 const clusterInterval = 60000;
 
 let summary;
+// Null once the server has said that it is not part of a super-cluster.
+let superCluster;
 let cluster = { time: -Infinity };
 let view = {};
 let turns = 0;
@@ -44,6 +47,7 @@ const views = {
   clients: () => clients,
   devices,
   servers: () => servers,
+  regions: () => regions,
   leaves: () => leaves,
 };
 
@@ -68,7 +72,7 @@ function readCluster() {
 // The line is changed only if it says something new, or a screen reader would read it out again.
 function say(state, failures) {
   const stalled = [[summary?.stalled_consumers, "consumer"], [summary?.stalled_subscriptions, "subscription"]].filter(([count]) => count > 0);
-  const problems = [...new Set([...state ? troubles(state, noun()) : [], ...failures])];
+  const problems = [...new Set([...state ? troubles(state, noun()) : [], ...superCluster ? regionTroubles(superCluster) : [], ...failures])];
   const isWell = problems.length + stalled.length === 0;
   const well = state?.servers.length > 1 ? `${state.servers.length} servers, all well` : "all well";
   const parts = isWell ? [well] : [...stalled.map(([count, kind]) => Object.assign(document.createElement("a"), {
@@ -101,6 +105,7 @@ async function refresh() {
   await Promise.all([
     state.then(answer => alarm(answer, noun())),
     attempt(read("/bayou/summary")).then(answer => { summary = answer; showTotals(); }),
+    superCluster !== null && attempt(read("/bayou/regions").then(answer => superCluster = answer.name ? answer : null)),
     $("figures").offsetParent && attempt(read("/page/rates").then(rates => draw($("rate"), rates, samples))),
     view.load?.(state).then(showIt => turn === turns && showIt(), failure => turn === turns && showFailure(failure)),
   ]);
@@ -129,6 +134,7 @@ function open() {
   }
   $("figures").hidden = name === "messages" || place.length > 0;
   $("detail").hidden = $("history").hidden = $("diagnosis").hidden = $("stuck").hidden = $("held").hidden = $("dead").hidden = true;
+  $("region-lines").hidden = true;
   $("caption").textContent = "";
   show($("table"), [""], [], "…");
   showBelow("");

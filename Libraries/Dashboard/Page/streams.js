@@ -151,7 +151,7 @@ export const stream = name => ({
         none: "The stream has no consumers.",
       }),
     ]);
-    const { config, state, cluster } = page.info;
+    const { config, state, cluster, move } = page.info;
     const body = { stream: name };
     return () => {
       showDetail([["Streams", "#streams"], name], [
@@ -170,6 +170,8 @@ export const stream = name => ({
         ["Limits", limitsOf(config)],
         ["When full", config.discard === "new" ? "refuses new messages" : "removes the oldest messages"],
         ["Retention", config.retention],
+        ["Home", cluster?.name],
+        ["Moving to", move && `${move.cluster}: copied up to ${number(move.copied)}${move.problem ? `, stands: ${move.problem}` : ""}`],
         ["Replicas", replicasOf(cluster)],
       ]);
       $("history").hidden = false;

@@ -59,6 +59,29 @@ public sealed class DashboardTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "long")]
+    public async Task Page_shows_regions_with_their_lines_and_the_homes_of_streams()
+    {
+        const string JetStream = "jetstream { store_dir: js }";
+        var browser = await FindBrowserAsync();
+        await using var regions = Regions.Begin(
+            new RegionPlan("east") { Dials = [], Settings = $"{JetStream}\nbayou {{ dashboard: {_port} }}" },
+            new RegionPlan("west") { Dials = [], Settings = JetStream },
+            new RegionPlan("north") { Dials = [] });
+        await regions["north", 0].KillAsync();
+        foreach (var (region, stream) in (IEnumerable<(string, string)>)[("east", "ORDERS"), ("west", "ORDERS"), ("west", "AUDIT")])
+        {
+            await regions[region, 0].ReadyAsync();
+            await using var connection = await NatsConnection.ConnectAsync(regions[region, 0].Port);
+            await connection.AskJetStreamAsync($"STREAM.CREATE.{stream}", $$"""{"name":"{{stream}}"}""");
+        }
+
+        regions.Change("east", static plan => plan with { Dials = null });
+        regions["east", 0].Reload();
+        await BrowseAsync("regions.mjs", browser, regions["east", 0]);
+    }
+
+    [Fact]
     public async Task Actions_are_taken_from_the_dashboards_own_page_alone()
     {
         await using var server = await StartAsync("authorization { user: ada, password: enigma }");

@@ -120,6 +120,9 @@ internal static class OpenApiTexts
             Order,
             Offset,
             Limit),
+        ["/bayou/regions"] = new("The other clusters of a super-cluster, and this server's lines to them"),
+        ["/bayou/homes"] = new(
+            "The streams of a super-cluster, each with its cluster", Account, Search, new("sort", Values: "name home state"), Order, Offset, Limit),
         ["/bayou/stream"] = new("A stream with its history", new QueryParameter("stream", "ACCOUNT/NAME in an account.", IsRequired: true))
         {
             MayRefuse = true,
