@@ -76,6 +76,7 @@ public sealed partial class OperationsPageTests
     [InlineData("change-key")]
     [InlineData("hourly-backups")]
     [InlineData("remote")]
+    [InlineData("move-stream")]
     [Trait("Stage", "long")]
     public Task Commands_WorkOnTheClusterAsItFirstStarts(string page) => RunAsync(page, ["start/install", "start/three-servers", $"operate/{page}"]);
 
