@@ -182,7 +182,8 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
     {
         await using var nats = await ServerCluster.ConnectAsync(cluster["g"]);
         await nats.AskJetStreamAsync("STREAM.CREATE.GATE", """{"name":"GATE","num_replicas":3}""");
-        await nats.RequestAsync("GATE", "through"u8.ToArray());
+        var ack = await nats.RequestAsync("GATE", "through"u8.ToArray());
+        Assert.True(ack.Text.Contains("\"seq\":1", StringComparison.Ordinal), $"{ack.Headers}{ack.Text}\n{cluster.Logs}");
         foreach (var node in cluster.Nodes)
         {
             await using var reader = await ServerCluster.ConnectAsync(node);
