@@ -39,6 +39,9 @@ public sealed partial class ChannelPublisher(
     /// </summary>
     private const int MaxClosedBatches = 1024;
 
+    /// <summary>How long a channel that answers nothing may hold up a line from another cluster, which carries all accounts.</summary>
+    public static readonly TimeSpan LongestLineHold = TimeSpan.FromSeconds(2);
+
     private readonly Lock _gate = new();
     private readonly Lock _answering = new();
     private readonly ChannelRoute _route = channels.RouteTo(channel);
@@ -56,6 +59,9 @@ public sealed partial class ChannelPublisher(
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
 
+    /// <summary>Completes with the next answer; null while no line waits for one. Under the gate.</summary>
+    private TaskCompletionSource? _answered;
+
     private int _isSendQueued;
     private volatile bool _isRefused;
 
@@ -70,8 +76,34 @@ public sealed partial class ChannelPublisher(
     public bool IsForgotten => _isForgotten;
 
     /// <summary>Whether the channel makes no progress: its last answer was a refusal, or an answer is overdue. Any thread.</summary>
-    public bool IsStuck =>
-        _isRefused || (Volatile.Read(ref _waitingSince) is var since and not 0 && channels.Time.GetElapsedTime(since) > PublishBacklog.Timeout);
+    public bool IsStuck => _isRefused || Waited > PublishBacklog.Timeout;
+
+    /// <summary>The same by the shorter patience of a line.</summary>
+    private bool IsStuckForLines => _isRefused || Waited >= LongestLineHold;
+
+    private TimeSpan Waited => Volatile.Read(ref _waitingSince) is var since and not 0 ? channels.Time.GetElapsedTime(since) : TimeSpan.Zero;
+
+    /// <summary>Completes when the publishes that were added so far are answered, or the channel has stopped making progress.</summary>
+    public async Task WhenLineMayGoOnAsync()
+    {
+        ulong? end = null;
+        while (true)
+        {
+            Task answered;
+            lock (_gate)
+            {
+                end ??= _nextNumber + (ulong)(_closed.Count + Math.Min(_open.Count, 1));
+                if (_nextNumber - (ulong)_underWay.Count >= end || IsStuckForLines)
+                {
+                    return;
+                }
+
+                answered = (_answered ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await answered.WaitAsync(LongestLineHold / 8, channels.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     /// <summary>
     /// Adds a publish; the caller calls <see cref="Send"/> at the end of the connection's read. False if the publisher <see cref="IsForgotten"/>, or if too
@@ -171,7 +203,10 @@ public sealed partial class ChannelPublisher(
     private bool Admits(StreamingConnection sender, int cost)
     {
         _isUsed = true;
-        return !_isForgotten && !(sender.OpenPublishes is { } open ? open.Bytes - cost > backlog.ShareBytes && IsStuck : _closed.Count >= MaxClosedBatches);
+        var isFull = sender.IsLine ? _closed.Count >= MaxClosedBatches && IsStuckForLines
+            : sender.OpenPublishes is { } open ? open.Bytes - cost > backlog.ShareBytes && IsStuck
+            : _closed.Count >= MaxClosedBatches;
+        return !_isForgotten && !isFull;
     }
 
     /// <summary>Under the gate: closes the open batch, unless it is empty.</summary>
@@ -286,6 +321,8 @@ public sealed partial class ChannelPublisher(
             if (_underWay.TryPeek(out batch!) && batch.Result is not null)
             {
                 _underWay.Dequeue();
+                _answered?.SetResult();
+                _answered = null;
                 Volatile.Write(ref _waitingSince, _underWay.Count == 0 ? 0 : channels.Time.GetTimestamp());
                 return true;
             }

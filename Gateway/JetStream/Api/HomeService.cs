@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
@@ -15,6 +16,7 @@ namespace Bayou.Gateway.JetStream.Api;
 /// <summary>Serves the clients of other clusters with the streams of this one, and reports the conflicts that concern it.</summary>
 internal sealed partial class HomeService : IAddressedReceiver
 {
+    private readonly ConditionalWeakTable<IInternalSubscriber, FromServer> _fromServers = [];
     private readonly SuperCluster _cluster;
     private readonly StreamCatalog _catalog;
     private readonly AccountTable _accounts;
@@ -58,9 +60,10 @@ internal sealed partial class HomeService : IAddressedReceiver
             return _catalog.Known.IsCompleted ? _find(account.Name).FindReceiver(message.Subject, hops) : Refuse(account, key, message);
         }
 
-        return _catalog.FindPublisher(account.Router, key, message.Subject)
+        var receiver = _catalog.FindPublisher(account.Router, key, message.Subject)
             ?? (Encoding.UTF8.GetString(key) is var name && ChannelKey.Parse(name).Account == account.Name ? _cluster.Publishes.FindOnward(name, hops) : null)
             ?? Refuse(account, key, message);
+        return receiver is not null && HomeAddress.IsOfServer(address) ? _fromServers.GetValue(receiver, static stream => new(stream)) : receiver;
     }
 
     /// <summary>A stream that is gone, or has other subjects by now, has no responders. A server that is starting cannot tell.</summary>
@@ -97,4 +100,17 @@ internal sealed partial class HomeService : IAddressedReceiver
     [LoggerMessage(3303, LogLevel.Warning,
         "Conflict of streams: {Conflict}. Each of the two clusters serves its clients with its own, all others use the first. Delete or change one of them")]
     private partial void LogConflict(DirectoryConflict conflict);
+
+    /// <summary>Passes on what a server of another cluster has published itself, like a message of this server.</summary>
+    private sealed class FromServer(IInternalSubscriber stream) : IInternalSubscriber
+    {
+        public bool IsReceiver => true;
+
+        public void OnMessage(in PublishedMessage message) => stream.OnMessage(message with { Publisher = null });
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush: a server's own messages are sent without waiting for the end of a read.
+        }
+    }
 }

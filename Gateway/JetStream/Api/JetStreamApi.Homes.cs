@@ -90,6 +90,7 @@ internal sealed partial class JetStreamApi
 
         try
         {
+            await Streams.Account.LookForViewAsync(request.Stream, isExact: request.Operation is not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet));
             switch (request.Operation)
             {
                 case ApiOperation.ConsumerMsgNext:
@@ -165,15 +166,20 @@ internal sealed partial class JetStreamApi
             await cluster.Stored.CatchUpAsync();
         }
 
+        var own = Streams.Account.FindInCatalog(request.Stream);
         if (FindHome(request.Stream) is { } home)
         {
             return await ForwardAsync(cluster, home, request, call);
         }
 
-        // The stream may have left meanwhile, or another cluster may have been first to create it.
+        // The stream may have left meanwhile, or another cluster may have been first to create it. A request for one that was deleted meanwhile must
+        // not reach its namesake.
         var answer = await HandleHereAsync(request, call, replyTo);
         return ErrorCodeOf(answer) is var code && (code == ApiErrors.StreamNotFound.ErrorCode || code == ApiErrors.StreamNameExist.ErrorCode)
-            && FindHome(request.Stream) is { } other ? await ForwardAsync(cluster, other, request, call) : answer;
+            && Streams.Account.FindElsewhere(request.Stream) is { } other
+            && (own is null || (other.Created == own.Created && other.Generation > own.Generation))
+                ? await ForwardAsync(cluster, other.Home, request, call)
+                : answer;
     }
 
     /// <summary>The cluster that answers also counts and audits the request.</summary>

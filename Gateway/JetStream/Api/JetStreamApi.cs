@@ -40,6 +40,9 @@ internal sealed partial class JetStreamApi
     private readonly string _serverName;
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
+
+    /// <summary>Whether an ack in the short form may be for this JetStream. In a super-cluster it comes from a server that has yet to join.</summary>
+    private readonly bool _takesShortAcks;
     private readonly DirectGets _gets;
     private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
@@ -59,6 +62,7 @@ internal sealed partial class JetStreamApi
         Counts = new ApiCounts(counts);
         Replies = new InternalPublishers(_router);
         _isStrict = options.JetStream.IsStrict;
+        _takesShortAcks = !options.JetStream.HasLongAckSubjects && (catalog.SuperCluster is null || _domain is null);
         Advisories = new Advisories(Replies, account.Name, _domain, time)
         {
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
@@ -66,9 +70,8 @@ internal sealed partial class JetStreamApi
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
             Advisories = Advisories,
-            Place = options.JetStream.HasLongAckSubjects || (catalog.SuperCluster is not null && _domain is not null)
-                ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}."
-                : "",
+            Place = options.JetStream.HasLongAckSubjects || catalog.SuperCluster is not null ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            Marks = catalog.SuperCluster is null ? null : stream => Streams!.Account.FollowMark(stream),
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
@@ -307,7 +310,7 @@ internal sealed partial class JetStreamApi
         collector.Send();
     }
 
-    private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.FindAsync(stream), consumer, _channels, _logger);
+    private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.Account.FindHereAsync(stream), consumer, _channels, _logger);
 
     /// <summary>
     /// Counts and audits a request. An answer with a stored message gets no event, whose readers need not be allowed to read the stream. A deletion of streams
@@ -440,8 +443,13 @@ internal sealed partial class JetStreamApi
                 _ => AckMeaning.Done,
             };
             var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
-                ? last
-                : _last = Find(ack.Stream, ack.Consumer);
+                && ack.Mark.SequenceEqual(last.Mark) ? last : _last = Aim(Find(ack.Stream, ack.Consumer), ack.Mark);
+            if (target.IsOutOfReach)
+            {
+                Confirm(client, asked, isOwn ? false : null);
+                return;
+            }
+
             if (target.Home is { } home)
             {
                 // A message whose ack is lost is delivered again.
@@ -482,7 +490,19 @@ internal sealed partial class JetStreamApi
 
         /// <summary>Whether an ack is for another domain, where a stream and a consumer may have the same names. The short form cannot tell.</summary>
         private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
-            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : api.Receivers.Place.Length > 0);
+            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : !api._takesShortAcks);
+
+        /// <summary>Turns from the stream that has an ack's name to the one that has its mark.</summary>
+        private Target Aim(Target named, ReadOnlySpan<byte> token)
+        {
+            if (api.SuperCluster is not { } cluster || StreamMark.Read(token) is not { } mark)
+            {
+                return token.IsEmpty ? named : named with { Mark = token.ToArray() };
+            }
+
+            var home = api.Streams.Account.FindHome(Encoding.UTF8.GetString(named.Stream), mark);
+            return named with { Mark = token.ToArray(), Home = home == cluster.Name ? null : home, IsOutOfReach = home is null };
+        }
 
         private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
             (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api))
@@ -532,6 +552,11 @@ internal sealed partial class JetStreamApi
         /// <summary>A consumer by the names in its ack subjects, with the collector of its acks.</summary>
         private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector)
         {
+            public byte[] Mark { get; init; } = [];
+
+            /// <summary>Whether the marked stream is gone, or its cluster cannot be reached.</summary>
+            public bool IsOutOfReach { get; init; }
+
             /// <summary>The cluster that has the consumer's stream; null for this one.</summary>
             public string? Home { get; init; }
 

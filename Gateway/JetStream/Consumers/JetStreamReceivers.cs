@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -36,6 +37,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
     /// <summary>Tokens that the subjects of acks and flow control have before the stream's name, each with its dot.</summary>
     public string Place { get; init; } = "";
+
+    /// <summary>Gives the means to read a stream's present mark, by the stream's name; null for a cluster by itself.</summary>
+    public Func<string, Func<StreamMark>>? Marks { get; init; }
 
     /// <summary>Acknowledges a consumer's messages up to a sequence, for a client that has answered flow control.</summary>
     public Action<ConsumerSettings, ulong> Acknowledge { get; init; } = static (_, _) => { };
@@ -177,6 +181,11 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private readonly MessageSubjects _subjects = new(channel.Value);
         private readonly byte[] _acks = AckSubject.PrefixOf(receivers.Place + consumer.Stream, consumer.Name);
         private readonly ConsumerConfig _config = SettingsCodec.ConfigOf(consumer);
+        private readonly Func<StreamMark>? _readMark = receivers.Marks?.Invoke(consumer.Stream);
+        private StreamMark _mark;
+
+        /// <summary>The end of the ack subjects, with its dot; empty for none.</summary>
+        private byte[] _ending = [];
         private byte[]? _group;
         private InternalPublisher? _publisher;
         private Connection? _mostPending;
@@ -308,10 +317,18 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         /// <summary>Writes the ack subject of a delivery, into a new array if the target is too small.</summary>
         private Span<byte> WriteReply(Span<byte> target, in Record message, in DeliveryNumbers numbers)
         {
-            var needed = _acks.Length + AckSubject.MaxNumberBytes;
+            // The mark is read each time, since this server may hear of a new stream later than its consumer does.
+            if (_readMark?.Invoke() is { } mark && mark != _mark)
+            {
+                (_mark, _ending) = (mark, Encoding.UTF8.GetBytes($".{mark}"));
+            }
+
+            var needed = _acks.Length + AckSubject.MaxNumberBytes + _ending.Length;
             target = needed <= target.Length ? target : new byte[needed];
-            return target[..AckSubject.Write(
-                target, _acks, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending))];
+            var length = AckSubject.Write(
+                target, _acks, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending));
+            _ending.CopyTo(target[length..]);
+            return target[..(length + _ending.Length)];
         }
 
         private ReadOnlySpan<byte> HeadersOf(ReadOnlySpan<byte> own, int payloadLength, string? pinId) => !_config.HeadersOnly && pinId is null
@@ -334,6 +351,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         {
             var number = Interlocked.Increment(ref receivers._questionCount);
             var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{receivers.Place}{consumer.Stream}.{consumer.Name}.{number}");
+
+            // The answer travels by interest and may acknowledge messages, so a namesake in another cluster must not wait on the same subject.
+            subject += _readMark is null ? "" : $"-{_readMark()}";
             _question = new Question(receivers._router, subject, OnAnswer);
             Publisher.Publish(new PublishedMessage
             {

@@ -31,6 +31,9 @@ internal readonly ref struct AckSubject
     /// <summary>Whether the subject names a domain and an account.</summary>
     public bool IsLong { get; private init; }
 
+    /// <summary>The tokens of the long form after the numbers; empty for none.</summary>
+    public ReadOnlySpan<byte> Mark { get; private init; }
+
     /// <summary>Common prefix of all ack subjects of a consumer, with the dot behind its name.</summary>
     public static byte[] PrefixOf(string stream, string consumer) => Encoding.UTF8.GetBytes($"$JS.ACK.{stream}.{consumer}.");
 
@@ -80,6 +83,7 @@ internal readonly ref struct AckSubject
             Stream = stream,
             Consumer = consumer,
             IsLong = isLong,
+            Mark = rest,
             Numbers = new(deliveries, streamSequence, consumerSequence, (long)timestamp, pending),
         };
         return true;

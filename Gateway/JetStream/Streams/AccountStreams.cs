@@ -16,7 +16,15 @@ namespace Bayou.Gateway.JetStream.Streams;
 /// </summary>
 internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time)
 {
+    /// <summary>How long pulls and direct gets go by the last look for a channel's view.</summary>
+    private static readonly TimeSpan ViewLife = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan ViewTimeout = TimeSpan.FromMilliseconds(100);
+
     private readonly string _prefix = ChannelKey.PrefixOf(account.Name);
+
+    /// <summary>For the names of other clusters' streams: whether this cluster has the view of a channel under the same name.</summary>
+    private readonly RecentlyUsed<string, (bool Exists, long Asked)> _views = new(time);
 
     private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
 
@@ -63,11 +71,58 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async ValueTask<StreamSettings?> FindAsync(string name) => FindInCatalog(name)
         ?? (ChannelKey.IsName(name) && FindHome(name) is null && await AskAsync(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null);
 
+    /// <summary>The same, but it also asks for a name that another cluster has.</summary>
+    public async ValueTask<StreamSettings?> FindHereAsync(string name) =>
+        FindInCatalog(name) ?? (ChannelKey.IsName(name) && await AskAsync(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null);
+
+    /// <summary>Looks whether the view of a channel has the name of another cluster's stream. Until the next look, it then hides that stream.</summary>
+    /// <param name="name">The stream's name.</param>
+    /// <param name="isExact">False if a recent look will do, or any earlier one while the metadata do not answer.</param>
+    public async ValueTask LookForViewAsync(string name, bool isExact)
+    {
+        if (!ChannelKey.IsName(name) || SuperCluster?.FindHome(KeyOf(name)) is null
+            || (_views.TryGetValue(name, out var known) && !isExact && time.GetElapsedTime(known.Asked) < ViewLife))
+        {
+            return;
+        }
+
+        _views.Set(name, (known.Exists, time.GetTimestamp()));
+        var look = LookAsync();
+        look.Ignore();
+        await (isExact ? look.ConfigureAwait(false) : look.WaitAsync(ViewTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
+
+        async Task LookAsync() => _views.Set(name, (await AskAsync(KeyOf(name)) is { IsServed: true, IsCapturing: false }, time.GetTimestamp()));
+    }
+
+    /// <summary>The means to read a stream's present mark without allocating. In a super-cluster only.</summary>
+    public Func<StreamMark> FollowMark(string name)
+    {
+        var (key, cluster) = (KeyOf(name), SuperCluster!.Name);
+        return () => StreamMark.Of(cluster, catalog.Find(key));
+    }
+
+    /// <summary>The cluster that has a marked stream, which may be this one; null if the stream is gone or out of reach. In a super-cluster only.</summary>
+    public string? FindHome(string name, StreamMark mark)
+    {
+        var (cluster, own) = (SuperCluster!, FindInCatalog(name));
+        if (own is not null && (mark.IsFrom(cluster.Name) ? mark.Fits(own.Created) : mark.HasBecome(own.Created, own.Generation)))
+        {
+            return cluster.Name;
+        }
+
+        // A route changes a moment before the view does. A stream that the catalog lacks may be new, or the view of a channel.
+        var listed = cluster.Directory.View.FindMoved(KeyOf(name)).Prepend(cluster.Publishes.Find(KeyOf(name)));
+        return listed.FirstOrDefault(entry => entry is not null && entry.Home != cluster.Name && mark.HasBecome(entry.Created, entry.Generation))?.Home
+            ?? (!mark.IsFrom(cluster.Name) ? cluster.Calls.InReach.FirstOrDefault(mark.IsFrom) : own is null ? cluster.Name : null);
+    }
+
     /// <inheritdoc cref="SuperCluster.FindHome"/>
     public string? FindHome(string name) => FindElsewhere(name)?.Home;
 
     /// <inheritdoc cref="PublishRoutes.Find"/>
-    public DirectoryEntry? FindElsewhere(string name) => SuperCluster is { } cluster && ChannelKey.IsName(name) ? cluster.Publishes.Find(KeyOf(name)) : null;
+    public DirectoryEntry? FindElsewhere(string name) =>
+        SuperCluster is { } cluster && ChannelKey.IsName(name) && cluster.Publishes.Find(KeyOf(name)) is { } entry
+        && !(_views.TryGetValue(name, out var view) && view.Exists) ? entry : null;
 
     /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
     public StreamSettings? FindInCatalog(string name) =>

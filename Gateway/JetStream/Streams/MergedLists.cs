@@ -71,7 +71,7 @@ internal sealed class MergedLists(SuperCluster cluster, StreamRequests streams, 
             .Select(static entry => (entry.Name, entry.Home, entry.Subjects));
         return
         [
-            .. others.Concat(own).DistinctBy(static stream => stream.Name)
+            .. own.Concat(others).DistinctBy(static stream => stream.Name)
                 .Where(stream => page.Subject is null || SubjectNames.Overlap(stream.Subjects, [page.Subject]))
                 .OrderBy(static stream => stream.Name, StringComparer.Ordinal).Select(static stream => (stream.Name, stream.Home)),
         ];

@@ -16,6 +16,7 @@ public sealed class DirectoryView
     private readonly List<DirectoryConflict> _conflicts = [];
     private readonly ILookup<string, DirectoryEntry> _accounts;
     private readonly ILookup<string, DirectoryEntry> _mirrors;
+    private readonly ILookup<string, DirectoryEntry> _moved;
 
     /// <param name="own">The name of the cluster that looks.</param>
     /// <param name="listed">The entries in the lists of all clusters.</param>
@@ -39,6 +40,7 @@ public sealed class DirectoryView
         }
 
         _accounts = Entries.ToLookup(static entry => entry.Account, StringComparer.Ordinal);
+        _moved = Entries.Where(static entry => entry.Generation > 0).ToLookup(static entry => entry.Key, StringComparer.Ordinal);
         _mirrors = Chosen.Where(static entry => entry.Mirror is not null)
             .ToLookup(static entry => ChannelKey.PrefixOf(entry.Account) + entry.Mirror, StringComparer.Ordinal);
         foreach (var account in _accounts.Where(static entries => entries.Any(entry => entry.Home != entries.First().Home)))
@@ -60,6 +62,9 @@ public sealed class DirectoryView
 
     /// <summary>The stream that this cluster's clients get under a key; null for none.</summary>
     public DirectoryEntry? Find(string key) => _chosen.GetValueOrDefault(key);
+
+    /// <summary>The streams with a key that have moved, also those that this cluster's clients do not get.</summary>
+    internal IEnumerable<DirectoryEntry> FindMoved(string key) => _moved[key];
 
     /// <summary>The streams of an account in the other clusters, also those that this cluster's clients do not get.</summary>
     internal IEnumerable<DirectoryEntry> FindElsewhere(string account) => _accounts[account].Where(entry => entry.Home != Own);

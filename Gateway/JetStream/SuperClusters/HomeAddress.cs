@@ -14,13 +14,18 @@ internal static class HomeAddress
 
     public static byte[] OfPublish(string key, int hops) => [(byte)'P', (byte)('0' + hops), .. Encoding.UTF8.GetBytes(key)];
 
+    /// <summary>The address of what a server publishes itself, such as an advisory, which a stream must not take for a client's imitation.</summary>
+    public static byte[] OfServerPublish(string key, int hops) => [(byte)'S', .. OfPublish(key, hops).AsSpan(1)];
+
+    public static bool IsOfServer(ReadOnlySpan<byte> address) => address is [(byte)'S', ..];
+
     /// <summary>The address of pulls, acks, direct gets and the messages of backups, whose subjects say what they are for.</summary>
     public static byte[] OfRequest(int hops) => OfRequests[hops];
 
     /// <summary>Reads an address; the key is empty for a request.</summary>
     public static bool TryRead(ReadOnlySpan<byte> address, out int hops, out ReadOnlySpan<byte> key)
     {
-        var isValid = address is [(byte)'P', _, _, ..] or [(byte)'R', _] && address[1] - '0' is >= 1 and <= MaxHops;
+        var isValid = address is [(byte)'P' or (byte)'S', _, _, ..] or [(byte)'R', _] && address[1] - '0' is >= 1 and <= MaxHops;
         hops = isValid ? address[1] - '0' : 0;
         key = isValid ? address[2..] : default;
         return isValid;

@@ -62,7 +62,7 @@ internal sealed partial class ListExchange
     public async Task<bool> ForgetAsync(string cluster)
     {
         await _stored.CatchUpAsync();
-        var isKnown = false;
+        var isKnown = _stored.KeepUnstored(cluster, []);
         while (_stored.Describe(cluster) is var known && Array.Exists(known, static part => part.Digest != 0))
         {
             isKnown = true;

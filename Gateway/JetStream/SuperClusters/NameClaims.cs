@@ -29,7 +29,12 @@ internal sealed class NameClaims
         {
             // Claims are read first, since one ends only after its stream is in the list.
             var (wanted, claims) = (DirectoryJson.Read<NameClaim>(body), await LeaderCalls.RetryAsync(time, () => Claims.ListAsync()));
-            return DirectoryJson.Write(Judge(wanted, await exchange.ReadOwnAsync(), claims));
+            var verdict = Judge(wanted, await exchange.ReadOwnAsync(), claims);
+
+            // The view of a channel is in no list, but would hide the new stream from this cluster's clients.
+            var isView = wanted.IsNew
+                && await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(wanted.Key)) is { IsCapturing: false };
+            return DirectoryJson.Write(isView ? ClaimVerdict.NameTaken : verdict);
         });
     }
 

@@ -125,6 +125,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     private sealed class Sender(PublishRoutes routes, Route route, int hops) : IInternalSubscriber
     {
         private readonly byte[]? _address = hops < HomeAddress.MaxHops ? HomeAddress.OfPublish(route.Entry.Key, hops + 1) : null;
+        private readonly byte[]? _serverAddress = hops < HomeAddress.MaxHops ? HomeAddress.OfServerPublish(route.Entry.Key, hops + 1) : null;
 
         public bool IsReceiver => true;
 
@@ -138,7 +139,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
                 }
             }
 
-            routes.Send(route, message, _address);
+            routes.Send(route, message, message is { Publisher: null, IsCaptured: false } ? _serverAddress : _address);
         }
 
         public void OnReadCompleted(IPublisher publisher) => routes.HoldBack(route, publisher);

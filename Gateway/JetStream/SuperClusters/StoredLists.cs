@@ -8,6 +8,9 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Cluster, int Part), Part> _parts = [];
+
+    /// <summary>Parts that this server has fetched while the cluster's format level lets it store none. They count in place of the stored ones.</summary>
+    private readonly Dictionary<(string Cluster, int Part), Part> _unstored = [];
     private ulong _version;
 
     /// <summary>Raised after a change, before the call that has brought it returns.</summary>
@@ -19,7 +22,7 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
         {
             lock (_gate)
             {
-                return [.. _parts.Values.SelectMany(static part => part.Entries)];
+                return [.. _unstored.UnionBy(_parts, static part => part.Key).SelectMany(static part => part.Value.Entries)];
             }
         }
     }
@@ -43,6 +46,7 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
 
     /// <summary>Replaces parts that still have the described versions; false if one had another.</summary>
     /// <exception cref="IOException">A part is no list of streams.</exception>
+    /// <exception cref="InvalidOperationException">The format level is too low. The parts are kept in memory.</exception>
     public async Task<bool> TryPutAsync(string cluster, (ulong Version, ulong Digest)[] known, Dictionary<int, byte[]> parts)
     {
         foreach (var (part, content) in parts)
@@ -50,10 +54,43 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
             _ = part is >= 0 and < Listing.PartCount ? Listing.Read(content) : throw new IOException("a list of streams has too many parts");
         }
 
-        var outcomes = await Task.WhenAll(parts.Select(part =>
-            LeaderCalls.RetryAsync(time, () => Grain.PutAsync(new DirectoryRow(cluster, part.Key, known[part.Key].Version, part.Value)))));
-        await (parts.Count > 0 ? CatchUpAsync() : Task.CompletedTask);
-        return !outcomes.Contains(false);
+        try
+        {
+            var outcomes = await Task.WhenAll(parts.Select(part =>
+                LeaderCalls.RetryAsync(time, () => Grain.PutAsync(new DirectoryRow(cluster, part.Key, known[part.Key].Version, part.Value)))));
+            await (parts.Count > 0 ? CatchUpAsync() : Task.CompletedTask);
+            KeepUnstored(cluster, []);
+            return !outcomes.Contains(false);
+        }
+        catch (InvalidOperationException)
+        {
+            // They still differ from the stored parts, so each comparison fetches them and tries again.
+            KeepUnstored(cluster, parts);
+            throw;
+        }
+    }
+
+    /// <summary>Replaces the parts of a cluster's list that are kept in memory; false if they were the same.</summary>
+    public bool KeepUnstored(string cluster, Dictionary<int, byte[]> parts)
+    {
+        lock (_gate)
+        {
+            var former = _unstored.Where(part => part.Key.Cluster == cluster).ToList();
+            if (former.Count == parts.Count
+                && former.TrueForAll(part => parts.TryGetValue(part.Key.Part, out var content) && Listing.DigestOf(content) == part.Value.Stamp.Digest))
+            {
+                return false;
+            }
+
+            former.ForEach(part => _unstored.Remove(part.Key));
+            foreach (var (part, content) in parts)
+            {
+                _unstored[(cluster, part)] = new Part((0, Listing.DigestOf(content)), Listing.Read(content));
+            }
+
+            Changed?.Invoke();
+            return true;
+        }
     }
 
     private void Take(DirectoryRow[] rows)
@@ -63,6 +100,7 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
             var news = Array.FindAll(rows, row => row.Version > _version);
             foreach (var row in news)
             {
+                _unstored.Remove((row.Cluster, row.Part));
                 _parts[(row.Cluster, row.Part)] = new Part((row.Version, Listing.DigestOf(row.Content)), Listing.Read(row.Content));
             }
 

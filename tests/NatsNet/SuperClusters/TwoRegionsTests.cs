@@ -34,6 +34,39 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
     }
 
     [Fact]
+    public async Task The_view_of_a_channel_keeps_its_name_in_its_region()
+    {
+        var later = UniqueName.Next("s");
+        await _west.CreateAsync(Stream(later));
+        await using var connection = await TestKit.Nats.NatsConnection.ConnectAsync(fixture.Regions["east", 0].Port);
+        var stan = await StanClient.ConnectAsync(connection, cluster: "east");
+        await stan.PublishAsync(_name, "one");
+        await stan.PublishAsync(later, "one");
+
+        Assert.Equal(10058, await _west.RefusalOfAsync(Stream(_name)));
+        await _west.PublishAsync($"{later}.a");
+        await _west.PublishAsync($"{later}.a");
+        Assert.Equal(1, (await _east.InfoAsync(later)).State.Messages);
+        await _east.ErrorOfAsync($"$JS.API.STREAM.PURGE.{later}");
+        Assert.Equal(2, (await _west.InfoAsync(later)).State.Messages);
+    }
+
+    [Fact]
+    public async Task A_far_stream_tells_an_advisory_from_its_imitation()
+    {
+        var subject = $"$JS.EVENT.ADVISORY.STREAM.CREATED.{_name}";
+        await _west.CreateAsync(new StreamConfig($"{_name}-events", [subject]));
+        await _east.CreateAsync(Stream(_name));
+        await _west.ReachAsync($"{_name}-events", 1);
+        await _east.PublishAsync(subject);
+
+        Assert.Equal((false, true), (await HasHeadersAsync(1), await HasHeadersAsync(2)));
+
+        async Task<bool> HasHeadersAsync(int sequence) =>
+            (await _west.AskAsync($"$JS.API.STREAM.MSG.GET.{_name}-events", $$"""{"seq":{{sequence}}}""")).GetProperty("message").TryGetProperty("hdrs", out _);
+    }
+
+    [Fact]
     public async Task A_stream_of_the_other_region_takes_publishes_pulls_and_acks()
     {
         await using var audit = await _east.Nats.SubscribeCoreAsync<string>("$JS.EVENT.ADVISORY.API", cancellationToken: Token);
