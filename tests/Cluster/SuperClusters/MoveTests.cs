@@ -9,6 +9,7 @@ using Xunit;
 namespace Bayou.ClusterTests.SuperClusters;
 
 /// <summary>Streams move between two regions that have different keys. The account SMALL has little room in the west.</summary>
+[Trait("Stage", "extended")]
 public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<MoveTests.TwoRegions>
 {
     private const string West = """{"cluster":"west"}""";
