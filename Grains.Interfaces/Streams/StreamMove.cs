@@ -75,6 +75,9 @@ public interface IOtherHomes
     /// <summary>Applies the rules for a client's new stream to one that is to move here. Returns the reason if they refuse it.</summary>
     Task<string?> CheckAsync(StreamSettings stream);
 
+    /// <summary>Why a stream of this cluster cannot move now; null if it can.</summary>
+    string? FindObstacle(string stream);
+
     /// <summary>Completes when the clusters in reach know of a change of this cluster's streams.</summary>
     Task AnnounceAsync();
 }

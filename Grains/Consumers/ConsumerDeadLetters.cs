@@ -118,6 +118,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     private static string? FindObstacle(StreamSettings? target) => target switch
     {
         null => "there is no such stream",
+        { IsHeld: true } => "it is being handed over to another cluster",
         { Mirror: not null } => "it is a mirror",
         { IsCounter: true } => "it holds counters",
         { Retention: StreamRetention.Interest } => "it has interest retention, and would drop what no consumer wants",

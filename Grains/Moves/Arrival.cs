@@ -33,6 +33,9 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
     /// <summary>Whether this try has asked the old home to hold its clients up.</summary>
     public bool HasAskedToHold { get; private set; }
 
+    /// <summary>Whether this try has all that the held stream has.</summary>
+    public bool HasAll { get; private set; }
+
     /// <summary>Opens the stream, and returns true. If the old home has ended the move, deletes the copy instead.</summary>
     /// <exception cref="IOException">The try has failed.</exception>
     public async Task<bool> RunAsync(CancellationToken end)
@@ -41,6 +44,7 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         {
             await CatchUpAsync(end);
             var handover = await TakeRestAsync(end);
+            HasAll = true;
             await AskAsync(new MoveRequest { Give = new Give { Hold = handover.State.Hold } }, end);
             await OpenAsync(StreamCodec.ToSettings(handover.Stream, copy.Channel, copy.Replicas));
             return true;

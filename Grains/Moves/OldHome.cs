@@ -90,6 +90,13 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                 : throw new IOException("the old home was set up again and does not know the move; the copy stays until it is deleted");
         }
 
+        // Copying may have taken hours, in which clients were free to create streams.
+        if (request.StepCase is MoveRequest.StepOneofCase.Hold or MoveRequest.StepOneofCase.Give && move.Stage != MoveStage.Given
+            && homes.FindObstacle(stream.Name) is { } obstacle)
+        {
+            throw new IOException(obstacle);
+        }
+
         return request.StepCase switch
         {
             MoveRequest.StepOneofCase.Look => new MoveAnswer { Extent = await LookAsync(stream, request.Look.WithGaps) },

@@ -26,7 +26,7 @@ public sealed partial class StreamMoves(
     /// <summary>The limit of the first hold, which is less than clients wait for an answer. Each further one has twice the limit.</summary>
     private static readonly TimeSpan FirstHold = TimeSpan.FromSeconds(3);
 
-    /// <summary>The longest hold, and the longest pause after one that was in vain.</summary>
+    /// <summary>The longest hold.</summary>
     private static readonly TimeSpan LongestHold = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a stream that has left stays, so that gateways pass on what they have kept back and what other clusters still send.</summary>
@@ -107,9 +107,14 @@ public sealed partial class StreamMoves(
                 channel.Feeds = stream.IsArriving ? [new SourceStats { Trouble = trouble }] : channel.Feeds;
             }
 
-            // Each hold keeps clients waiting, so one that fails is not asked for again at once.
+            // The old home keeps its clients waiting until a failed hold is over, and then has to serve them for a while.
             reported = trouble;
-            var pause = arrival is { HasAskedToHold: true } ? Doubled(Pause, holdCount++) : Pause;
+            var pause = arrival switch
+            {
+                { HasAll: true } => Doubled(Pause, holdCount++),
+                { HasAskedToHold: true } => 3 * Doubled(FirstHold, holdCount++),
+                _ => Pause,
+            };
             await Task.Delay(pause, time, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

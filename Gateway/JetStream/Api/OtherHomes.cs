@@ -39,5 +39,7 @@ internal sealed class OtherHomes : IOtherHomes
         return await _movingTo(account).CheckAsync(AccountStreams.Shown(stream));
     }
 
+    public string? FindObstacle(string stream) => _cluster?.Directory.View.FindObstacleToMove(stream);
+
     public Task AnnounceAsync() => _cluster?.Directory.AnnounceAsync() ?? Task.CompletedTask;
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using Bayou.TestKit;
 using NATS.Client.Core;
@@ -188,6 +189,23 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         await Traffic.UntilAsync("the copies", async () => (await ReadAsync(east, "COPY")).Count >= 4 && (await ReadAsync(east, "SUM")).Count >= 4);
         Assert.Equal(origin, await ReadAsync(east, "COPY"));
         Assert.Equal(["SUM", "ORIGIN", "COPY", "end"], (await ReadAsync(east, "SUM")).Select(static message => message.Text));
+    }
+
+    [Fact]
+    public async Task Source_that_is_made_during_the_move_of_an_interest_stream_misses_nothing()
+    {
+        await using var east = regions.Connect("east");
+        await east.AskAsync("STREAM.CREATE.WANTED", """{"name":"WANTED","retention":"interest"}""");
+        await east.PlaceAsync("WANTED", West);
+        await east.AskAsync("STREAM.CREATE.LATE", """{"name":"LATE","sources":[{"name":"WANTED"}]}""");
+        var stored = 0;
+        for (var publishing = Stopwatch.StartNew(); publishing.Elapsed < TimeSpan.FromSeconds(5); await Task.Delay(10, Cancellation))
+        {
+            stored += CodeOf(JsonElement.Parse((await east.RequestAsync<string, string>("WANTED", "", cancellationToken: Cancellation)).Data!)) == 0 ? 1 : 0;
+        }
+
+        Assert.NotEqual(0, stored);
+        await Traffic.UntilAsync("the source", async () => (await ReadAsync(east, "LATE")).Count >= stored);
     }
 
     [Fact]
