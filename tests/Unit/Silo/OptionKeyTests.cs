@@ -251,8 +251,8 @@ public sealed class OptionKeyTests
         string[] tried =
         [
             "authorization.timeout", "bayou.channels.delivery_delay", "bayou.dashboard_tls.timeout", "bayou.majority_timeout", "bayou.request_timeout",
-            "bayou.scrub_interval", "gateway.authorization.timeout", "gateway.gateways.tls.timeout", "gateway.ping_interval", "gateway.tls.timeout",
-            "cluster.authorization.timeout", "cluster.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
+            "bayou.scrub_interval", "cluster.authorization.timeout", "cluster.tls.timeout", "gateway.authorization.timeout", "gateway.gateways.tls.timeout",
+            "gateway.ping_interval", "gateway.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
             "leafnodes.authorization.timeout", "leafnodes.dial_timeout", "leafnodes.ping_interval", "leafnodes.reconnect", "leafnodes.remotes.dial_timeout",
             "leafnodes.remotes.first_info_timeout", "leafnodes.remotes.proxy.timeout", "leafnodes.remotes.tls.timeout", "leafnodes.tls.timeout",
             "mqtt.authorization.timeout", "mqtt.tls.timeout",

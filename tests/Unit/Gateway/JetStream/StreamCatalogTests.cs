@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Threading.Channels;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
@@ -19,7 +20,7 @@ public sealed class StreamCatalogTests
         var grains = DispatchProxy.Create<IGrainFactory, WatchedStreams>();
         var watches = ((WatchedStreams)grains).Watches.Reader;
         using var catalog = new StreamCatalog(
-            new AccountTable(new SubjectRouter()), grains, static _ => null!, InterestScope.OwnClients, new ClientGate(default, TimeProvider.System),
+            new AccountTable(new SubjectRouter()), grains, Idle, InterestScope.OwnClients, new ClientGate(default, TimeProvider.System),
             TimeProvider.System, NullLogger.Instance);
         var following = catalog.FollowAsync();
         var watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
@@ -46,6 +47,9 @@ public sealed class StreamCatalogTests
             watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
         }
     }
+
+    /// <summary>The streams have no subjects, so their publishers get no message.</summary>
+    private static StreamPublisher Idle(StreamSettings stream) => new(stream, domain: null, null!, static _ => true, null!, null!, null!, null!);
 
     private static StreamSettings Stream(string name, ulong version) => new() { Name = name, Channel = "*" + name, Version = version };
 
