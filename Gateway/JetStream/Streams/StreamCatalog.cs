@@ -25,6 +25,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A watch is answered within a second. One that went through a server which is gone would keep new streams unknown here for ten.</summary>
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(1.5);
+
     /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
@@ -114,11 +117,16 @@ internal sealed partial class StreamCatalog(
     public async Task FollowAsync()
     {
         var (hasWarned, takesRemoved, answered, known, stopping) = (false, true, time.GetTimestamp(), -1, _stopping.Token);
+        var timeoutCount = 0;
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                var news = await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved).WaitAsync(stopping);
+                // A long list on a busy machine may simply take longer, so each timeout in a row doubles the next one.
+                var watching = grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved);
+                watching.Ignore();
+                var news = await watching.WaitAsync(WatchTimeout * (1 << Math.Min(known < 0 ? 3 : timeoutCount, 3)), time, stopping);
+                timeoutCount = 0;
                 Take(news);
                 gate.Open();
                 known = _streams.Count;
@@ -133,6 +141,8 @@ internal sealed partial class StreamCatalog(
             }
             catch (Exception exception)
             {
+                timeoutCount += exception is TimeoutException ? 1 : 0;
+
                 // Keep trying whatever failed, or publishers to new streams would wait for ever. One warning per outage is enough.
                 if (!hasWarned && time.GetElapsedTime(answered) > QuietTime)
                 {

@@ -6,7 +6,9 @@ using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;
@@ -46,6 +48,28 @@ public sealed class StreamCatalogTests
             watch.Answer.SetResult(news);
             watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
         }
+    }
+
+    [Fact]
+    public async Task WatchThatIsLost_IsRepeatedBeforeItsCallFails()
+    {
+        var (grains, time) = (DispatchProxy.Create<IGrainFactory, WatchedStreams>(), new FakeTimeProvider());
+        var watches = ((WatchedStreams)grains).Watches.Reader;
+        using var catalog = new StreamCatalog(
+            new AccountTable(new SubjectRouter()), grains, Idle, InterestScope.OwnClients, new ClientGate(default, time), time, NullLogger.Instance);
+        _ = catalog.FollowAsync();
+        (await watches.ReadAsync(TestContext.Current.CancellationToken)).Answer.SetResult(new CatalogUpdate(1, [], IsComplete: true, Count: 0));
+        await watches.ReadAsync(TestContext.Current.CancellationToken);
+
+        // The catalog sets its timers on another thread, so time passes in steps that leave room for that.
+        var again = watches.ReadAsync(TestContext.Current.CancellationToken).AsTask();
+        for (var step = 0; step < 50 && !again.IsCompleted; step++)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            await Task.WhenAny(again, Task.Delay(20, TestContext.Current.CancellationToken));
+        }
+
+        await again.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
     }
 
     /// <summary>The streams have no subjects, so their publishers get no message.</summary>
