@@ -2,7 +2,7 @@
 # Tests the sources as they stand. The last line sums up, "N passed, N failed"; the exit code is 0 only if nothing failed.
 #
 #   ./test.sh                            quick, after every change: unit tests, released stores, seeds of the simulation, a server with two clients
-#   ./test.sh all                        all that must hold before a change lands, within a quarter of an hour on two cores
+#   ./test.sh all                        all that must hold before a change lands, as CI runs it
 #   ./test.sh extended                   the tests of single features that need processes of their own
 #   ./test.sh long                       those, and what takes longer still
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
