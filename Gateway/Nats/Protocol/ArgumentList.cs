@@ -1,6 +1,4 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.Intrinsics;
 
 namespace Bayou.Gateway.Protocol;
 
@@ -34,20 +32,11 @@ internal ref struct ArgumentList
 
     public readonly ReadOnlySpan<byte> this[int index] => _line[_bounds[2 * index].._bounds[(2 * index) + 1]];
 
-    /// <summary>The first blank from a place on, or the end of the line. Subjects and inboxes are long, so it skips 16 bytes at a time.</summary>
+    /// <summary>The first blank from a place on, or the end of the line. Other control characters are part of a word.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int FindBlank(ReadOnlySpan<byte> line, int place)
     {
-        for (; Vector128.IsHardwareAccelerated && line.Length - place >= Vector128<byte>.Count; place += Vector128<byte>.Count)
-        {
-            var low = Vector128.LessThanOrEqual(Vector128.Create(line[place..]), Vector128.Create((byte)' ')).ExtractMostSignificantBits();
-            if (low != 0)
-            {
-                place += BitOperations.TrailingZeroCount(low);
-                break;
-            }
-        }
-
+        place = ControlLine.FindWordEnd(line, place);
         while (place < line.Length && line[place] is not ((byte)' ' or (byte)'\t' or (byte)'\r'))
         {
             place++;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using static Bayou.Gateway.Protocol.ControlLine;
 
 namespace Bayou.Gateway.Protocol;
@@ -35,6 +36,17 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
         error = ProtocolError.None;
         while (consumed < input.Length)
         {
+            consumed += ParsePlainPublishes(input[consumed..], ref handler, out error);
+            if (error != ProtocolError.None)
+            {
+                return ParseStatus.ProtocolError;
+            }
+
+            if (consumed == input.Length)
+            {
+                break;
+            }
+
             var status = ParseOne(input[consumed..], ref handler, out var length, out error);
             if (status != ParseStatus.Complete)
             {
@@ -47,6 +59,64 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
         }
 
         return ParseStatus.Complete;
+    }
+
+    /// <summary>
+    /// Parses a row of whole publishes in the one spelling that client libraries use, and returns the bytes that are done. Whatever else comes, wrong or just
+    /// unusual, is left to <see cref="ParseOne"/>, which takes twice as long for a small message.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int ParsePlainPublishes(ReadOnlySpan<byte> input, ref THandler handler, out ProtocolError error)
+    {
+        const int SubjectStart = 4;
+        var rest = input;
+        error = ProtocolError.None;
+        while (rest.StartsWith("PUB "u8) && !handler.IsConnectRequired)
+        {
+            var subjectEnd = FindWordEnd(rest, SubjectStart);
+            if (subjectEnd == SubjectStart || !rest[subjectEnd..].StartsWith((byte)' '))
+            {
+                break;
+            }
+
+            var (sizeStart, lineEnd) = (subjectEnd + 1, FindWordEnd(rest, subjectEnd + 1));
+            var replyTo = rest[sizeStart..lineEnd];
+            if (rest[lineEnd..].StartsWith((byte)' '))
+            {
+                (sizeStart, lineEnd) = (lineEnd + 1, FindWordEnd(rest, lineEnd + 1));
+            }
+            else
+            {
+                replyTo = default;
+            }
+
+            var digits = rest[sizeStart..lineEnd];
+            if (!TryParseSize(digits, out var size) || size > maxPayloadBytes || size > rest.Length - lineEnd - 4
+                || lineEnd - SubjectStart > maxControlLineBytes
+                || !rest[lineEnd..].StartsWith("\r\n"u8) || !rest[(lineEnd + 2 + size)..].StartsWith("\r\n"u8))
+            {
+                break;
+            }
+
+            handler.OnControlLine("pub"u8, rest[SubjectStart..lineEnd]);
+            var outcome = handler.OnPublish(new PublishCommand
+            {
+                Subject = rest[SubjectStart..subjectEnd],
+                ReplyTo = replyTo,
+                TotalSizeDigits = digits,
+                Payload = rest.Slice(lineEnd + 2, size),
+            });
+            var length = lineEnd + size + 4;
+            if (outcome != ProtocolError.None)
+            {
+                error = outcome;
+                return input.Length - rest.Length + (outcome == ProtocolError.Stalled ? length : 0);
+            }
+
+            rest = rest[length..];
+        }
+
+        return input.Length - rest.Length;
     }
 
     private ParseStatus ParseOne(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)

@@ -1,4 +1,6 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace Bayou.Gateway.Protocol;
 
@@ -122,6 +124,28 @@ internal static class ControlLine
         return ParseStatus.Complete;
     }
 
+    /// <summary>The first space or control character from a place on, or the end. Subjects and inboxes are long, so it skips 16 bytes at a time.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int FindWordEnd(ReadOnlySpan<byte> input, int place)
+    {
+        for (; Vector128.IsHardwareAccelerated && input.Length - place >= Vector128<byte>.Count; place += Vector128<byte>.Count)
+        {
+            var low = Vector128.LessThanOrEqual(Vector128.Create(input[place..]), Vector128.Create((byte)' ')).ExtractMostSignificantBits();
+            if (low != 0)
+            {
+                return place + BitOperations.TrailingZeroCount(low);
+            }
+        }
+
+        while (place < input.Length && input[place] > (byte)' ')
+        {
+            place++;
+        }
+
+        return place;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryParseSize(ReadOnlySpan<byte> digits, out int size)
     {
         size = 0;

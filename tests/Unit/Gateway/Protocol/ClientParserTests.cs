@@ -147,6 +147,21 @@ public sealed class ClientParserTests
         Assert.Equal(0, Needed("PUB a 5"));
     }
 
+    /// <summary>Only the verb in capitals takes the quick way through the parser.</summary>
+    [Fact]
+    public void AnyPublish_IsReadAlikeInBothSpellings()
+    {
+        var word = Gen.OneOf("a", "a.b", "_INBOX.0123456789abcdefghij", "", "", "1", "2", "02", "101", "x\0", "\t", "\r", "\u00ff");
+        var lineEnd = Gen.OneOf("\r\n", "\r\n", "\r\n", "\n", "\r", " \r\n", "");
+        Gen.Select(word.Array[0, 3], Gen.Int[0, 2], lineEnd, Gen.OneOf("", "x", "xy", "\r\n"), lineEnd).ForAll(parts =>
+        {
+            var rest = $" {string.Join(' ', parts.Item1)} {parts.Item2}{parts.Item3}{parts.Item4}{parts.Item5}";
+            List<string> quick = [], general = [];
+            Assert.Equal(Parse($"pub{rest}pub b 0\r\n\r\n", general), Parse($"PUB{rest}pub b 0\r\n\r\n", quick));
+            Assert.Equal(general, quick);
+        });
+    }
+
     [Fact]
     public void AnyCutOfAStream_GivesTheSameCalls()
     {
