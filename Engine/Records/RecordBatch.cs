@@ -144,7 +144,10 @@ public readonly struct RecordBatch
     /// <summary>The same batch in memory of its own.</summary>
     public RecordBatch Copy() => new(Bytes.ToArray());
 
-    public Enumerator GetEnumerator() => new(this);
+    public Enumerator GetEnumerator() => new(this, skipCount: 0);
+
+    /// <summary>The records from one of this batch's sequences on.</summary>
+    public Enumerator From(ulong sequence) => new(this, sequence - BaseSequence);
 
     /// <summary>
     /// Reads the record at an offset after the header and advances the offset; false at the end. For readers that pause inside a batch and track the next
@@ -273,14 +276,16 @@ public readonly struct RecordBatch
         private ulong _nextSequence;
         private Record _current;
 
-        internal Enumerator(RecordBatch batch)
+        internal Enumerator(RecordBatch batch, ulong skipCount)
         {
-            _rest = batch.Bytes.Span[HeaderBytes..^batch.VerdictSectionBytes];
-            _nextSequence = batch.BaseSequence;
+            _rest = batch.Bytes.Span[(HeaderBytes + (skipCount > 0 ? batch.Skip(0, skipCount) : 0))..^batch.VerdictSectionBytes];
+            _nextSequence = batch.BaseSequence + skipCount;
             _timestamp = batch.Timestamp;
         }
 
         public readonly Record Current => _current;
+
+        public readonly Enumerator GetEnumerator() => this;
 
         public bool MoveNext()
         {

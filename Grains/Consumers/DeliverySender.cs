@@ -32,11 +32,11 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
         (_sentBytes, _isRefused) = (0, false);
         try
         {
-            while (_sentBytes < TargetBytes && !_isRefused && outgoing.TryPeek(out var sequence, out _))
+            while (_sentBytes < TargetBytes && !_isRefused && outgoing.TryPeek(out var sequence, out var redeliveryCount))
             {
                 if (TryLocate(sequence, out var batch))
                 {
-                    WriteFrom(batch, outgoing);
+                    WriteFrom(batch, outgoing, sequence, redeliveryCount);
                 }
                 else
                 {
@@ -52,15 +52,11 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
         return _sentBytes > 0 || _isRefused;
     }
 
-    private void WriteFrom(in RecordBatch batch, IOutgoing outgoing)
+    /// <summary>Writes the next message, and those that follow it in the same batch.</summary>
+    private void WriteFrom(in RecordBatch batch, IOutgoing outgoing, ulong sequence, uint redeliveryCount)
     {
-        foreach (var record in batch)
+        foreach (var record in batch.From(sequence))
         {
-            if (!outgoing.TryPeek(out var sequence, out var redeliveryCount) || sequence < record.Sequence)
-            {
-                return;
-            }
-
             if (record.Sequence < sequence)
             {
                 continue;
@@ -69,18 +65,19 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
             if (record.IsSkipped || isDeleted(sequence) || MessageSchedule.IsDelayed(record) || DeadLetterHeaders.IsResent(record))
             {
                 outgoing.Drop();
-                continue;
             }
-
-            _isRefused = !writer.TryWrite(record, redeliveryCount);
-            if (_isRefused)
+            else if (writer.TryWrite(record, redeliveryCount))
             {
+                outgoing.Take();
+                _sentBytes += OverheadBytes + record.ReplyTo.Length + record.Payload.Length;
+            }
+            else
+            {
+                _isRefused = true;
                 return;
             }
 
-            outgoing.Take();
-            _sentBytes += OverheadBytes + record.ReplyTo.Length + record.Payload.Length;
-            if (_sentBytes >= TargetBytes)
+            if (_sentBytes >= TargetBytes || !outgoing.TryPeek(out sequence, out redeliveryCount) || sequence <= record.Sequence)
             {
                 return;
             }
