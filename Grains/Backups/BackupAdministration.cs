@@ -20,7 +20,7 @@ public sealed class BackupAdministration(
         var listed = await FindAsync(pattern);
         await BackupPartHeader.WriteAsync(target, BackupPart.Head, listed.Head.ToByteArray(), cancellation);
         await target.FlushAsync(cancellation);
-        foreach (var channel in listed.Channels)
+        foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
         {
             // A channel may be deleted before its turn comes.
             if (await CaptureAsync(channel.Name, channel.Group) is { IsEmpty: false } captured)

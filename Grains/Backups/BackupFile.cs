@@ -33,7 +33,7 @@ public static class BackupFile
             }
         }
 
-        // As in a generation: a stream that was itself being restored lacks messages, its consumers and its subjects.
+        // A file of an earlier version may have a stream that was itself being restored, without all its messages, its consumers and its subjects.
         foreach (var unfinished in content.Channels.Where(static channel => channel.IsUnfinished).ToList())
         {
             content.Channels.Remove(unfinished);

@@ -26,7 +26,15 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
     public async Task<Generation> WriteAsync(string pattern, Generation? former)
     {
         var listed = Generation.Parser.ParseFrom((await source.ListAsync(pattern)).Span);
-        if (listed.Channels.Count == 0 && (pattern != ChannelPattern.All || former is { Channels.Count: > 0 }))
+        var saved = (former?.Channels ?? []).Select(static channel => channel.Name).ToHashSet(StringComparer.Ordinal);
+        if (listed.Channels.FirstOrDefault(channel => channel.IsUnfinished && saved.Contains(channel.Name)) is { } unfinished)
+        {
+            throw new IOException(
+                $"Stream {unfinished.Stream} is being restored or moved, and a generation without it could push out its only copy. "
+                + "Try again when that is over, or delete the stream if its restore has broken off.");
+        }
+
+        if (listed.Channels.All(static channel => channel.IsUnfinished) && (pattern != ChannelPattern.All || former is { Channels.Count: > 0 }))
         {
             throw new IOException("There is nothing to save, and an empty generation would push a good one out.");
         }

@@ -65,8 +65,12 @@ public sealed class GenerationTests
 
         // Without messages a file has the order that a running server takes. Without its last byte, it leaves the stream unfinished.
         var empty = (await nats.RequestAsync("$JS.API.BAYOU.backup", [])).Payload;
+        var hourly = $"backup --to {directory.File("generations")} --keep 1";
+        await server.AdministerAsync(hourly);
         await nats.AskJetStreamAsync("STREAM.DELETE.S");
         Assert.Contains("waits for more", await SendAsync(0, empty[..^1]), StringComparison.Ordinal);
+        Assert.Contains("Stream S is being restored", await server.AdministerAsync(hourly, exitCode: 1), StringComparison.Ordinal);
+        Assert.True((await nats.RequestAsync("$JS.API.BAYOU.backup", [])).Payload.Length < empty.Length, "A file has the unfinished stream.");
         Assert.Contains("A portion of the backup is missing", await SendAsync(1, empty[^1..]), StringComparison.Ordinal);
         Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
 
