@@ -31,6 +31,10 @@ internal sealed record NatsContext
 
     public bool TlsFirst { get; init; }
 
+    public string? JetstreamDomain { get; init; }
+
+    public string? JetstreamApiPrefix { get; init; }
+
     /// <summary>The folder of the <c>nats</c> command, which is the same on all systems.</summary>
     public static string Folder => Path.Combine(Given(Environment.GetEnvironmentVariable("XDG_CONFIG_HOME")) ?? Path.Combine(Home, ".config"), "nats");
 

@@ -48,6 +48,14 @@ internal sealed class NatsLogin
         var contextName = parse.GetValue(_context) ?? Variable(ContextVariable);
         named ??= parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
         var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
+        if ((NatsContext.Given(context.JetstreamDomain) ?? NatsContext.Given(context.JetstreamApiPrefix)) is { } other)
+        {
+            // On a leaf, the command would else read or delete the namesakes of what was meant.
+            throw new IOException(
+                $"The context asks for the JetStream at {other}, and bayou works only with that of the server it connects to. "
+                + "Use a context without jetstream_domain and jetstream_api_prefix, or name a server with -s and no context.");
+        }
+
         var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
         var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url[(url.LastIndexOf('@') + 1)..]}\" is no address such as {DefaultUrl}.");
         var authorities = NatsContext.Find(parse.GetValue(_authorities) ?? Variable("NATS_CA") ?? context.Ca);

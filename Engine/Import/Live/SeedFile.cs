@@ -21,7 +21,7 @@ public static class SeedFile
             using var key = KeyPair.FromSeed(seed ?? throw new IOException($"{file} has no line with the seed of a user, which begins with SU."));
             return login with { Seed = key.GetSeed(), NKey = key.GetPublicKey() };
         }
-        catch (Exception exception) when (exception is NKeysException or ArgumentException)
+        catch (Exception exception) when (exception is NKeysException or ArgumentException or IndexOutOfRangeException)
         {
             throw new IOException($"The seed in {file} is damaged.", exception);
         }

@@ -147,6 +147,11 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
         Assert.Equal(3, await ListAsync(directory, [.. tls[..2], $"NATS_NKEY={seed}"]));
         Assert.Equal(0, await ListAsync(directory, ["NATS_CONTEXT=work"]));
         Assert.Equal(0, await ListAsync(directory, [], "--context", "work"));
+        var ofHub = new { url, context.user, context.password, ca, cert, context.key, jetstream_domain = "hub" };
+        await File.WriteAllTextAsync(Path.Combine(contexts, "hub.json"), JsonSerializer.Serialize(ofHub), Cancellation);
+        Assert.Equal(2, await ListAsync(directory, [], "--context", "hub"));
+        await File.WriteAllTextAsync(directory.File("cut"), "SU", Cancellation);
+        Assert.Equal(2, await ListAsync(directory, [.. tls, $"NATS_NKEY={directory.File("cut")}"]));
         await File.WriteAllTextAsync(directory.File("nats/context.txt"), "work", Cancellation);
         Assert.Equal(0, await ListAsync(directory, []));
     }
