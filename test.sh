@@ -4,7 +4,7 @@
 #   ./test.sh                            quick, after every change: unit tests, released stores, seeds of the simulation, a server with two clients
 #   ./test.sh all                        all that must hold before a change lands, as CI runs it
 #   ./test.sh extended                   the tests of single features that need processes of their own
-#   ./test.sh long                       those, and what takes longer still
+#   ./test.sh long                       both stages with a fresh seed, and what takes longer still
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
 set -uo pipefail
 cd "$(dirname "$0")"
@@ -368,24 +368,27 @@ all() {
   git ls-files -z '*.cs' | xargs -0 wc -l | sort -rn | sed -n 2,11p
 }
 
-extended() {
-  install_extended
+build_everything() {
   check "Build" build Solution.sln || finish
   check "Build of the mutants" build tests/Mutants || finish
   publish_server
+}
+
+extended() {
+  install_extended
+  build_everything
   run_suites -trait Stage=extended -trait- Stage=long
 }
 
 long() {
   suite_timeout=3600
   install_long
-  extended
+  build_everything
   export BAYOU_PROPERTY_CASES="${BAYOU_PROPERTY_CASES:-100000}" BAYOU_KILL_ROUNDS="${BAYOU_KILL_ROUNDS:-50}"
   export BAYOU_SEED="${BAYOU_SEED:-$((RANDOM * 32768 + RANDOM))}"
   say "BAYOU_SEED=$BAYOU_SEED repeats this run"
+  run_suites -trait- Stage=long
   run_suites -trait Stage=long
-  run_suite Unit
-  run_suite Process -class '*.KillRoundsTests'
   # Once more with the store that other systems than Linux have.
   BAYOU_PORTABLE_DISK=1 run_suite Process -trait- Stage=long
   check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"

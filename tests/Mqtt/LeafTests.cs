@@ -10,7 +10,7 @@ public sealed class LeafTests
     [Fact]
     public async Task Sessions_on_both_sides_of_a_leaf_of_nats_server_get_each_message_once()
     {
-        var program = Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : Programs.Find("nats-server");
+        var program = Programs.NatsServer;
         Assert.SkipWhen(program is null, "nats-server is not installed.");
         var (leafPort, edgePort) = (FreePort.Find(), FreePort.Find());
         await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };

@@ -5,6 +5,9 @@ namespace Bayou.TestKit;
 /// <summary>Programs of the machine, run to their end.</summary>
 public static class Programs
 {
+    /// <summary>The program that BAYOU_NATS_SERVER names, or the machine's nats-server; null if there is none.</summary>
+    public static string? NatsServer => Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : Find("nats-server");
+
     /// <summary>Whether a program is on the path, or where the administrator's programs are.</summary>
     public static bool Have(string program) => Find(program) is not null;
 

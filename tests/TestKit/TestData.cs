@@ -9,7 +9,7 @@ public static class TestData
 {
     public static string Root { get; } = Environment.GetEnvironmentVariable("BAYOU_TESTDATA") is { Length: > 0 } named ? named : Default();
 
-    /// <summary>Skips a test whose data are missing. Where BAYOU_REQUIRE_DATA is set, as in CI, it fails instead.</summary>
+    /// <summary>Skips a test whose data are missing. Where BAYOU_REQUIRE_DATA is set, it fails instead.</summary>
     public static void Require([DoesNotReturnIf(false)] bool areThere, string reason)
     {
         Assert.True(areThere || Environment.GetEnvironmentVariable("BAYOU_REQUIRE_DATA") is null or "", reason);

@@ -18,7 +18,7 @@ public sealed class OtherDomainTests
     [InlineData(true)]
     public async Task Publishes_cross_both_ways_and_the_domain_is_reached_once(bool isNatsServer)
     {
-        var program = isNatsServer ? Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") ?? Programs.Find("nats-server") : ServerProgram.Path;
+        var program = isNatsServer ? Programs.NatsServer : ServerProgram.Path;
         Assert.SkipWhen(program is null, "nats-server is missing.");
 
         // The JetStream of a nats-server with gateways needs a cluster, and would count the addresses of configured gateways as its voters.

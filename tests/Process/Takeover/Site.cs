@@ -43,7 +43,7 @@ internal sealed class Site : IDisposable
     {
         get
         {
-            var program = Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : Programs.Find("nats-server");
+            var program = Programs.NatsServer;
             Xunit.Assert.SkipWhen(program is null, "nats-server is not installed.");
             return program;
         }

@@ -1,3 +1,4 @@
+using Bayou.TestKit;
 using Xunit;
 
 namespace Bayou.Unit.Raft;
@@ -19,7 +20,7 @@ public sealed class ChaosTests
         int.TryParse(Environment.GetEnvironmentVariable("BAYOU_RAFT_SEEDS"), out var count) ? count : DefaultSeedCount;
 
     private static readonly int FirstSeed =
-        int.TryParse(Environment.GetEnvironmentVariable("BAYOU_RAFT_FIRST_SEED"), out var first) ? first : 1;
+        int.TryParse(Environment.GetEnvironmentVariable("BAYOU_RAFT_FIRST_SEED"), out var first) ? first : TestSeed.Value;
 
     [Fact]
     public void AnySchedule_KeepsTheSafetyPropertiesAndRecovers()
