@@ -121,6 +121,9 @@ public enum StreamOutcome
 
     /// <summary>The stream moves to another cluster, or has changed since the caller read it.</summary>
     Changed,
+
+    /// <summary>Another stream has this name in other upper and lower case.</summary>
+    CaseClash,
 }
 
 /// <summary>Changes among the streams.</summary>

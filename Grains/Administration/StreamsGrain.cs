@@ -99,7 +99,8 @@ public sealed partial class StreamsGrain(
         {
             var changed = host.Registry.Changed;
             var (news, total, known) = host.Registry.Streams.Since(version);
-            if (isRaised || news.Length > 0 || total != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
+            var rest = WatchTime - time.GetElapsedTime(begun);
+            if (isRaised || news.Length > 0 || total != count || rest <= TimeSpan.Zero || stopping.Task.IsCompleted)
             {
                 var removed = takesRemoved && news.Length == 0 && total < count ? host.Registry.Streams.LastRemoved(count - total) : null;
                 var all = news.Length == 0 && total != count && removed is null ? host.Registry.Streams.All : null;
@@ -113,7 +114,7 @@ public sealed partial class StreamsGrain(
                 };
             }
 
-            await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
+            await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(rest + TimeSpan.FromMilliseconds(1), time);
         }
     }
 

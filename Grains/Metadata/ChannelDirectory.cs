@@ -66,7 +66,9 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
 
         if (_namesByFoldedName.TryGetValue(command.Name, out var other))
         {
-            return MetadataResult.Refused(Refusals.CaseClash(command.Name, other));
+            return command.Stream is null
+                ? MetadataResult.Refused(Refusals.CaseClash(command.Name, other))
+                : MetadataResult.Refused(StreamOutcome.CaseClash, _channels[other].Stream?.Name ?? StreamChannels.Of(other));
         }
 
         if (command.MaxChannels > 0 && _counts.GetValueOrDefault(ChannelKey.Parse(command.Name).Account) >= command.MaxChannels)

@@ -119,7 +119,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         CreateChannel = new CreateChannel
         {
             Name = name, MaxChannels = maxChannels, Replicas = replicas, MaxOfAccount = quota?.MaxChannels ?? 0, CountsAlike = quota is { IsOfTier: true },
-            Absent = { Avoided() },
+            Absent = { Avoided(replicas, tags: null) },
         },
     });
 
@@ -133,7 +133,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
             Stream = StreamCodec.ToRecord(stream),
             MaxOfAccount = quota?.MaxChannels ?? 0,
             CountsAlike = quota is { IsOfTier: true },
-            Absent = { Avoided() },
+            Absent = { Avoided(stream.Replicas, stream.Tags) },
         },
     });
 
@@ -328,6 +328,13 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     /// <summary>The absent silos, or the drained ones if none is absent. The list has one rank, and a drained silo is better than one that is down.</summary>
     private IEnumerable<ulong> Avoided() => Absent().ToList() is { Count: > 0 } absent ? absent
         : _services.Level.InForce >= FormatLevels.Resizing ? _drained.Order() : [];
+
+    /// <summary>The same for a new channel, which avoids both kinds where the other silos are sure to suffice: no tag or zone narrows the choice.</summary>
+    private IEnumerable<ulong> Avoided(int replicas, IEnumerable<string>? tags) =>
+        _services.Level.InForce >= FormatLevels.Resizing && tags?.Any() != true && (replicas <= 1 || _services.Options.ZoneTag.Length == 0)
+        && Absent().Union(_drained).Order().ToList() is var both && _services.Peers.Current.Silos.Count - both.Count >= Math.Max(1, replicas)
+            ? both
+            : Avoided();
 
     private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();
 

@@ -37,7 +37,7 @@ public sealed partial class ReplicaHost
         foreach (var some in suspects.Chunk(MaxAtOnce))
         {
             var ranges = await Task.WhenAll(some.Select(channel => channel.LeaveOutLostAsync(cancellation)));
-            lost.AddRange(some.Zip(ranges).Where(static pair => pair.Second is not null).Select(static pair => (pair.First.Name.Value, pair.Second!.Value)));
+            lost.AddRange(some.Zip(ranges).Where(static pair => pair.Second is not null).Select(static pair => (pair.First.Name.Shown, pair.Second!.Value)));
         }
 
         _store.ConfirmLosses();

@@ -75,7 +75,9 @@ internal sealed class SegmentFetch
             if (deadline <= now)
             {
                 _asked.Remove(request);
-                HasFailed |= ++_timeouts > MaxTimeouts;
+
+                // One stall of the other side times out every piece that is under way.
+                HasFailed |= ++_timeouts > Math.Max(MaxTimeouts, _services.Options.ChunksUnderWay + 1);
                 Ask(range);
             }
         }

@@ -95,6 +95,29 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task New_streams_go_neither_to_a_drained_server_nor_to_one_that_is_down()
+    {
+        var cluster = await nodes.GetAsync();
+        var (healthy, drained, down) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        await healthy.Process.AdministerAsync("cluster drain " + drained.Name);
+        await down.KillAsync();
+        await healthy.Process.WaitForPageAsync(
+            "/bayou/cluster", static page => page.GetProperty("servers").EnumerateArray().Any(static server => !server.GetProperty("alive").GetBoolean()));
+
+        await using var connection = await ServerCluster.ConnectAsync([healthy]);
+        foreach (var name in Enumerable.Range(0, 4).Select(i => $"{_stream}x{i}"))
+        {
+            await StreamApi.CreateAsync(connection, name, replicas: 1);
+            using var info = await StreamApi.AskAsync(connection, "STREAM.INFO." + name, request: null);
+            Assert.Equal(healthy.Name, info.RootElement.GetProperty("cluster").GetProperty("leader").GetString());
+        }
+
+        await healthy.Process.AdministerAsync("cluster add " + drained.Name);
+        await cluster.RestoreAsync();
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Compressed_stream_is_small_on_every_server_and_whole_after_its_leader_is_killed()
     {
         const int PayloadBytes = 200_000;
