@@ -69,6 +69,7 @@ public sealed class JetStreamGateway : IDisposable
             Senders = service.Senders,
             SuperCluster = SuperCluster,
         };
+        SuperCluster?.Publishes.ExpectAcks = _catalog.ExpectAcks;
         _open = account => new JetStreamApi(
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
         Receivers = new AccountReceivers(Find);

@@ -107,6 +107,9 @@ public sealed record StreamSettings
     /// <summary>The cluster to which this one has signed the stream over; empty for none.</summary>
     [Id(34)] public string MovedTo { get => field ?? string.Empty; init; } = string.Empty;
 
+    /// <summary>The generation at which a move was last cancelled by force; 0 for never. The other home may have gone on with the stream.</summary>
+    [Id(35)] public int Fork { get; init; }
+
     /// <summary>Whether clients get the stream in this cluster.</summary>
     public bool IsServed => !IsArriving && MovedTo.Length == 0;
 

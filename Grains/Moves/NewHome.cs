@@ -48,7 +48,13 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
             throw new IOException(problem);
         }
 
-        var wanted = offered.ForMove() with { IsArriving = true, Generation = offered.Generation, Move = new() { Id = request.Move, Cluster = cluster } };
+        var wanted = offered.ForMove() with
+        {
+            IsArriving = true,
+            Generation = offered.Generation,
+            Fork = offered.Fork,
+            Move = new() { Id = request.Move, Cluster = cluster },
+        };
         return await (offer.Kind == OfferKind.Check ? Streams.CheckAsync(wanted) : Streams.CreateAsync(wanted)) is { Outcome: not StreamOutcome.Done } refused
             ? throw new IOException(ReasonOf(refused))
             : new MoveAnswer();

@@ -64,8 +64,9 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                 return new StreamChange(StreamOutcome.Changed, stream);
             }
 
-            // If the new home has opened the stream after all, the equal generation shows the two as a conflict.
-            if (await TryChangeAsync(stream with { Move = null, Generation = stream.Generation + (move.Stage == MoveStage.Given ? 1 : 0) }))
+            // If the new home has opened the stream after all, the fork shows the two as a conflict, wherever either moves next.
+            var staying = move.Stage == MoveStage.Given ? stream with { Generation = stream.Generation + 1, Fork = stream.Generation + 1 } : stream;
+            if (await TryChangeAsync(staying with { Move = null }))
             {
                 return new StreamChange(StreamOutcome.Done, await FindAsync(name));
             }
@@ -90,9 +91,8 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                 : throw new IOException("the old home was set up again and does not know the move; the copy stays until it is deleted");
         }
 
-        // Copying may have taken hours, in which clients were free to create streams.
-        if (request.StepCase is MoveRequest.StepOneofCase.Hold or MoveRequest.StepOneofCase.Give && move.Stage != MoveStage.Given
-            && homes.FindObstacle(stream.Name) is { } obstacle)
+        // Copying may take hours, in which clients are free to create streams. Each round begins with a look, so most refusals come before a hold.
+        if (request.StepCase != MoveRequest.StepOneofCase.Read && move.Stage != MoveStage.Given && homes.FindObstacle(stream.Name) is { } obstacle)
         {
             throw new IOException(obstacle);
         }

@@ -118,11 +118,14 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    /// <summary>Sends a pull or a direct get. Clients would take an error in JSON for a message, so an absent home has no responders.</summary>
+    /// <summary>Clients would take an error in JSON for a message, or for the confirmation of an ack. This they take for "no responders".</summary>
+    private static ApiReply OutOfReach(string cluster) => ApiReply.Status($"503 Cluster {cluster} Is Out Of Reach");
+
+    /// <summary>Sends a pull or a direct get.</summary>
     private ApiReply? Send(string cluster, ApiCall call, string replyTo)
     {
         var request = new PublishedMessage { Subject = Encoding.UTF8.GetBytes(call.Subject), ReplyTo = Encoding.UTF8.GetBytes(replyTo), Payload = call.Body };
-        return TrySend(cluster, request, call.Hops) ? null : ApiReply.Status("503");
+        return TrySend(cluster, request, call.Hops) ? null : OutOfReach(cluster);
     }
 
     /// <summary>The nearest other cluster that has a stream or a mirror that may answer for it. If that mirror is behind, it passes the read on.</summary>

@@ -40,9 +40,6 @@ internal sealed partial class JetStreamApi
     private readonly string _serverName;
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
-
-    /// <summary>Whether an ack in the short form may be for this JetStream. In a super-cluster it comes from a server that has yet to join.</summary>
-    private readonly bool _takesShortAcks;
     private readonly DirectGets _gets;
     private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
@@ -62,7 +59,6 @@ internal sealed partial class JetStreamApi
         Counts = new ApiCounts(counts);
         Replies = new InternalPublishers(_router);
         _isStrict = options.JetStream.IsStrict;
-        _takesShortAcks = !options.JetStream.HasLongAckSubjects && (catalog.SuperCluster is null || _domain is null);
         Advisories = new Advisories(Replies, account.Name, _domain, time)
         {
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
@@ -71,6 +67,7 @@ internal sealed partial class JetStreamApi
         {
             Advisories = Advisories,
             Place = options.JetStream.HasLongAckSubjects || catalog.SuperCluster is not null ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            IsAlwaysLong = options.JetStream.HasLongAckSubjects,
             Marks = catalog.SuperCluster is null ? null : stream => Streams!.Account.FollowMark(stream),
             Acknowledge = AcknowledgeUpTo,
         };
@@ -108,6 +105,9 @@ internal sealed partial class JetStreamApi
 
     /// <summary>Counts the account's API requests.</summary>
     public ApiCounts Counts { get; }
+
+    /// <summary>Whether an ack in the short form may be for this JetStream. In a super-cluster, a server that has yet to join has made its subject.</summary>
+    private bool TakesShortAcks => !Receivers.IsAlwaysLong && (_domain is null || SuperCluster is not { Calls.MeetsOtherJetStream: true });
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
@@ -453,7 +453,11 @@ internal sealed partial class JetStreamApi
             if (target.Home is { } home)
             {
                 // A message whose ack is lost is delivered again.
-                Confirm(client, asked, api.TrySend(home, message, hops) ? null : false);
+                if (!api.TrySend(home, message, hops) && asked is not null)
+                {
+                    Reply(client, asked, OutOfReach(home));
+                }
+
                 return;
             }
 
@@ -490,7 +494,7 @@ internal sealed partial class JetStreamApi
 
         /// <summary>Whether an ack is for another domain, where a stream and a consumer may have the same names. The short form cannot tell.</summary>
         private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
-            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : !api._takesShortAcks);
+            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : !api.TakesShortAcks);
 
         /// <summary>Turns from the stream that has an ack's name to the one that has its mark.</summary>
         private Target Aim(Target named, ReadOnlySpan<byte> token)
@@ -541,10 +545,12 @@ internal sealed partial class JetStreamApi
         {
             if (asked is not null && isTaken is { } taken)
             {
-                var answer = taken ? new ApiReply(default, []) : ApiReply.Status("503");
-                _ = api.AnswerAsync(client, asked.Subject, asked.ReplyTo, () => Task.FromResult<ApiReply?>(answer));
+                Reply(client, asked, taken ? new ApiReply(default, []) : ApiReply.Status("503"));
             }
         }
+
+        private void Reply(StreamingConnection client, Asked asked, ApiReply answer) =>
+            _ = api.AnswerAsync(client, asked.Subject, asked.ReplyTo, () => Task.FromResult<ApiReply?>(answer));
 
         /// <summary>An ack that asks for a reply.</summary>
         private sealed record Asked(string Subject, string ReplyTo);

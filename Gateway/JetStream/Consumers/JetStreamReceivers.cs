@@ -38,6 +38,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     /// <summary>Tokens that the subjects of acks and flow control have before the stream's name, each with its dot.</summary>
     public string Place { get; init; } = "";
 
+    /// <summary>Whether consumers without acks have the long subjects too, which the mirrors of nats-server before 2.14 cannot read.</summary>
+    public bool IsAlwaysLong { get; init; }
+
     /// <summary>Gives the means to read a stream's present mark, by the stream's name; null for a cluster by itself.</summary>
     public Func<string, Func<StreamMark>>? Marks { get; init; }
 
@@ -102,6 +105,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         var headers = PositionHeaders.Add(own.Bytes, stream.Name, original, message.Sequence, message.Timestamp, others);
         _replies.SendWithHeaders(subject, headers, hasHeadersOnly ? [] : payload.Bytes);
     }
+
+    private bool IsLong(ConsumerSettings consumer) => IsAlwaysLong || SettingsCodec.ConfigOf(consumer).AckPolicy != AckPolicy.None;
 
     private async ValueTask WaitForRoomAsync(Connection? connection, Question? question)
     {
@@ -179,9 +184,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     {
         private readonly byte[] _inbox = Encoding.UTF8.GetBytes(inbox);
         private readonly MessageSubjects _subjects = new(channel.Value);
-        private readonly byte[] _acks = AckSubject.PrefixOf(receivers.Place + consumer.Stream, consumer.Name);
+        private readonly byte[] _acks = AckSubject.PrefixOf((receivers.IsLong(consumer) ? receivers.Place : "") + consumer.Stream, consumer.Name);
         private readonly ConsumerConfig _config = SettingsCodec.ConfigOf(consumer);
-        private readonly Func<StreamMark>? _readMark = receivers.Marks?.Invoke(consumer.Stream);
+        private readonly Func<StreamMark>? _readMark = receivers.IsLong(consumer) ? receivers.Marks?.Invoke(consumer.Stream) : null;
         private StreamMark _mark;
 
         /// <summary>The end of the ack subjects, with its dot; empty for none.</summary>

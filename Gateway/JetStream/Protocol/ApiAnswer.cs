@@ -49,7 +49,7 @@ internal static class ApiAnswer
 internal readonly record struct ApiReply(ReadOnlyMemory<byte> Headers, byte[] Body)
 {
     /// <summary>A reply that consists of a NATS status line.</summary>
-    public static ApiReply Status(string status) => new(Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
+    public static ApiReply Status(string status) => new(Encoding.UTF8.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
 }
 
 /// <summary>The content of an error answer. It includes, with empty values, the fields that nats-server always writes for that kind of request.</summary>

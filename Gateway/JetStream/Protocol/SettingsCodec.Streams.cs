@@ -28,6 +28,7 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(StreamSettings.IsPromoted))]
     [MapperIgnoreTarget(nameof(StreamSettings.Move))]
     [MapperIgnoreTarget(nameof(StreamSettings.Generation))]
+    [MapperIgnoreTarget(nameof(StreamSettings.Fork))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsArriving))]
     [MapperIgnoreTarget(nameof(StreamSettings.MovedTo))]
     public static partial StreamSettings ToSettings(StreamConfig config, string channel, long created);

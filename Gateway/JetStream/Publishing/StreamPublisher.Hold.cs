@@ -17,7 +17,7 @@ internal sealed partial class StreamPublisher : IHeldReceiver
     private string? _moveId;
 
     /// <summary>The room for held messages, and the way to other clusters; null outside a super-cluster.</summary>
-    public (HoldQuota Room, PublishSender Send)? Handover { get; init; }
+    public (HoldQuota Quota, PublishSender Send)? Handover { get; init; }
 
     /// <summary>Not null from the beginning of a handover on, unless the stream stays.</summary>
     public HandoverQueue? Held => _held;
@@ -34,9 +34,9 @@ internal sealed partial class StreamPublisher : IHeldReceiver
             _held = hasLeft ? held : null;
         }
 
-        if (settings is { IsHeld: true, IsServed: true } && _held is null && Handover is var (room, _))
+        if (settings is { IsHeld: true, IsServed: true } && _held is null && Handover is var (quota, _))
         {
-            (_held, _moveId) = (new HandoverQueue(settings.Move!.Cluster, room), settings.Move.Id);
+            (_held, _moveId) = (new HandoverQueue(settings.Move!.Cluster, quota), settings.Move.Id);
         }
     }
 

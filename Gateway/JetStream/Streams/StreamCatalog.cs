@@ -241,7 +241,11 @@ internal sealed partial class StreamCatalog(
         var kept = known is not null && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
         kept?.Publisher.Change(stream);
         var publisher = kept?.Publisher ?? listen(stream);
-        (kept is null ? known?.Publisher : null)?.FollowMove(settings: null);
+        if (kept is null)
+        {
+            // Another stream had this name, and may still hold publishes.
+            known?.Publisher.FollowMove(settings: null);
+        }
 
         // Before the subscriptions change, so that no new publish overtakes those that were held.
         publisher.FollowMove(stream);

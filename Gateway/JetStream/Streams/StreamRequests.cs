@@ -259,6 +259,7 @@ internal sealed partial class StreamRequests(
             IsPromoted = isPromoted,
             FirstSequence = stream.FirstSequence,
             Generation = stream.Generation,
+            Fork = stream.Fork,
         };
 
         // An unchanged configuration keeps its bytes, by which a cluster in the middle of an upgrade recognises it.
@@ -328,6 +329,7 @@ internal sealed partial class StreamRequests(
     public static ApiError ErrorOf(StreamChange change) => change.Outcome switch
     {
         StreamOutcome.Exists => ApiErrors.StreamNameExist,
+        StreamOutcome.CaseClash => ApiErrors.StreamNameExist with { Description = "stream name already in use in other upper and lower case" },
         StreamOutcome.SubjectsTaken => ApiErrors.StreamSubjectOverlap,
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,

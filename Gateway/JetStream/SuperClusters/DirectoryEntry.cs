@@ -21,6 +21,9 @@ public sealed record DirectoryEntry
     /// <inheritdoc cref="StreamSettings.Generation"/>
     public int Generation { get; init; }
 
+    /// <inheritdoc cref="StreamSettings.Fork"/>
+    public int Fork { get; init; }
+
     public IReadOnlyList<string> Subjects { get; init => field = value ?? []; } = [];
 
     /// <summary>The name of the stream of the same account that this one mirrors; null for none.</summary>
@@ -74,6 +77,7 @@ public sealed record DirectoryEntry
             Home = isSignedOver ? stream.MovedTo : cluster,
             Created = stream.Created,
             Generation = stream.Generation + (isSignedOver ? 1 : 0),
+            Fork = stream.Fork,
             Subjects = stream.Subjects,
             Mirror = stream.Mirror is { IsLocal: true } mirror ? mirror.Name : null,
             Sources = sources.Length > 0 ? sources : null,

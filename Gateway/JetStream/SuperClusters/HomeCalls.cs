@@ -21,6 +21,9 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
     /// <summary>The configured clusters that have yet to be reached, and so may have streams that this one has never heard of.</summary>
     public bool AreSomeUnmet => mesh.Clusters.Any(static cluster => cluster is { IsConfigured: true, Terms: null });
 
+    /// <summary>Whether messages may come from a cluster that does not share this one's JetStream.</summary>
+    public bool MeetsOtherJetStream => mesh.Clusters.Any(static cluster => cluster is { Terms.SharesJetStream: false } or { Terms: null, InboundCount: > 0 });
+
     public bool Reaches(string cluster) => mesh.Find(cluster) is { Terms.SharesJetStream: true };
 
     /// <summary>Whether a cluster shares this one's JetStream, or may do so when it is in reach.</summary>

@@ -18,6 +18,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 {
     private readonly ConcurrentDictionary<string, Route> _routes = new(StringComparer.Ordinal);
 
+    /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of. Set before the directory is followed.</summary>
+    public Func<ChannelKey, IDisposable?> ExpectAcks { get; set; } = static _ => null;
+
     /// <summary>The entry of a stream that this cluster does not serve; null for one that it serves, or that does not exist.</summary>
     public DirectoryEntry? Find(string key) => _routes.GetValueOrDefault(key)?.Entry;
 
@@ -52,6 +55,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         {
             // The stream's account was deleted and created again.
             known.Router.Replace(known.Subscriptions, []);
+            known.Acks?.Dispose();
             known = null;
         }
 
@@ -66,6 +70,11 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         {
             var (ended, begun) = route == known ? (null, null) : (known?.Subscriptions, route?.Subscriptions);
             router.Replace([.. former, .. ended ?? []], [.. added, .. begun ?? []]);
+        }
+
+        if (route != known)
+        {
+            known?.Acks?.Dispose();
         }
 
         if (route is null)
@@ -104,6 +113,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         public Route(PublishRoutes routes, DirectoryEntry entry, SubjectRouter router)
         {
             (Entry, Router, Replies) = (entry, router, new InternalPublishers(router));
+            Acks = routes.ExpectAcks(ChannelKey.Parse(entry.Key));
             Senders = [.. Enumerable.Range(0, HomeAddress.MaxHops + 1).Select(hops => new Sender(routes, this, hops))];
             Subscriptions =
             [
@@ -115,6 +125,8 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         public SubjectRouter Router { get; }
 
         public InternalPublishers Replies { get; }
+
+        public IDisposable? Acks { get; }
 
         /// <summary>By the number of clusters that a message has passed.</summary>
         public Sender[] Senders { get; }

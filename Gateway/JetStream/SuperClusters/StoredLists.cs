@@ -6,6 +6,9 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// <summary>The lists of the other clusters, as this cluster's metadata have them. They outlive a restart in the middle of a split. Any thread.</summary>
 internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
 {
+    /// <summary>The grain answers a watch within a second.</summary>
+    private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(1.5);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Cluster, int Part), Part> _parts = [];
 
@@ -39,7 +42,15 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
     }
 
     /// <summary>Takes the next change, or returns after a short wait.</summary>
-    public async Task WatchAsync(CancellationToken stopping) => Take(await Grain.WatchAsync(Volatile.Read(ref _version)).WaitAsync(stopping));
+    public async Task WatchAsync(CancellationToken stopping)
+    {
+        // A watch that went through a server which is gone would take ten seconds to fail. An answer that is only late is still taken.
+        var watching = TakeNextAsync();
+        watching.Ignore();
+        await watching.WaitAsync(WatchTimeout, time, stopping);
+
+        async Task TakeNextAsync() => Take(await Grain.WatchAsync(Volatile.Read(ref _version)));
+    }
 
     /// <summary>Takes everything that any server of this cluster has stored before this call.</summary>
     public async Task CatchUpAsync() => Take(await LeaderCalls.RetryAsync(time, () => Grain.ReadAsync(Volatile.Read(ref _version))));

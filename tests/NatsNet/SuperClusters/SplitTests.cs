@@ -42,9 +42,13 @@ public sealed class SplitTests
             Assert.Equal(10008, await again.ErrorOfAsync(request));
         }
 
+        var pull = await again.Nats.RequestAsync<string, string>(
+            "$JS.API.CONSUMER.MSG.NEXT.far.c", "1", replyOpts: new() { ThrowIfNoResponders = false }, cancellationToken: Token);
+        Assert.Equal((true, "Cluster west Is Out Of Reach"), (pull.HasNoResponders, pull.Headers?.MessageText));
         Assert.Equal(10008, await again.RefusalOfAsync(Stream("far")));
         Assert.Equal(10008, await again.RefusalOfAsync(Stream("new", "west")));
         Assert.Equal(10065, await again.RefusalOfAsync(new StreamConfig("new", ["far.a"])));
+        Assert.Equal(10058, await again.RefusalOfAsync(Stream("NEAR")));
         Assert.Equal(10059, await again.ErrorOfAsync("$JS.API.STREAM.INFO.new"));
         var list = await again.AskAsync("$JS.API.STREAM.LIST");
         Assert.Equal((3, 2), (list.GetProperty("total").GetInt32(), list.GetProperty("streams").GetArrayLength()));

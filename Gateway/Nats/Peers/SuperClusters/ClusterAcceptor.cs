@@ -74,7 +74,7 @@ internal sealed partial class ClusterAcceptor(ClusterServices services) : Connec
 
         var info = await handshake.ReadAsync(abandoned) is ("INFO", var described) ? ClusterInfo.Read(described) : null;
         var mismatch = info is null || info.Gateway != login.Gateway ? "it does not describe itself"
-            : services.Description.FindMismatch(info) ?? (services.Mesh.Admits(login.Gateway!) ? null : "it is not among the gateways that this server takes");
+            : services.Description.FindMismatch(info) ?? services.Mesh.FindRefusal(login.Gateway!);
         return mismatch is null ? (login, info!) : await RefuseAsync(
             handshake, $"Connection to gateway {Quote(services.Mesh.Name)} rejected", $"Rejecting connection from gateway {Quote(login.Gateway!)}: {mismatch}");
 

@@ -130,7 +130,7 @@ public sealed class SuperClusterMesh : IClusterName
         FollowConfigured();
         foreach (var line in Lines.Where(static line => !line.IsOutbound))
         {
-            if (!Admits(line.Terms.Cluster) || !ClusterAcceptor.Accepts(Options, line.Login!))
+            if (FindRefusal(line.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, line.Login!))
             {
                 line.CloseAfterFlush(ClosedReason.WrongGateway);
             }
@@ -139,12 +139,13 @@ public sealed class SuperClusterMesh : IClusterName
         Changed?.Invoke();
     }
 
-    /// <summary>Whether the servers of a cluster may connect to this one.</summary>
-    internal bool Admits(string name)
+    /// <summary>Why the servers of a cluster may not connect to this one; null if they may.</summary>
+    internal string? FindRefusal(string name)
     {
         lock (_gate)
         {
-            return _clusters.TryGetValue(name, out var known) ? known.Refusal is null : MayDiscover(name);
+            return _clusters.TryGetValue(name, out var known) ? known.Refusal
+                : MayDiscover(name) ? null : "it is not among the gateways that this server takes";
         }
     }
 
@@ -186,7 +187,7 @@ public sealed class SuperClusterMesh : IClusterName
         lock (_gate)
         {
             _inbound.Add(line);
-            if (_isStopping || !Admits(line.Terms.Cluster))
+            if (_isStopping || FindRefusal(line.Terms.Cluster) is not null)
             {
                 line.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
                 return;

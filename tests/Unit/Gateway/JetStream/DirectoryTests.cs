@@ -33,6 +33,15 @@ public sealed class DirectoryTests
     }
 
     [Fact]
+    public void StreamThatWasTakenBackByForce_StaysInConflictWhereverItMoves()
+    {
+        var opened = Entry("s", "west", 1, "a") with { Generation = 1 };
+        var view = new DirectoryView("east", [opened, opened with { Home = "east", Fork = 1 }, opened with { Home = "north", Fork = 1, Generation = 2 }]);
+        var conflict = Assert.Single(view.Conflicts);
+        Assert.Equal(("north", "west"), (conflict.Older.Home, conflict.Younger.Home));
+    }
+
+    [Fact]
     public void SubjectsInCommon_AreFoundExactlyAndGoToOneStream()
     {
         string[] tokens = ["a", "b", "*", ">"];
