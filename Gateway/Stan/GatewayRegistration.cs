@@ -18,6 +18,7 @@ internal sealed class GatewayRegistration(
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
     private Task _renewing = Task.CompletedTask;
     private volatile IGatewayObserver? _gateway;
     private long _currentUntil = long.MinValue;
@@ -44,7 +45,11 @@ internal sealed class GatewayRegistration(
     {
         await _stopping.CancelAsync();
         await _renewing;
-        Volatile.Write(ref _currentUntil, long.MinValue);
+        lock (_gate)
+        {
+            Volatile.Write(ref _currentUntil, long.MinValue);
+        }
+
         try
         {
             await registry().UnregisterAsync(id);
@@ -61,13 +66,22 @@ internal sealed class GatewayRegistration(
     {
         var asked = time.GetTimestamp();
         var lease = await registry().RegisterAsync(id, _gateway!);
-        if (!IsCurrent)
+        var until = asked + (long)(lease.TotalSeconds * time.TimestampFrequency);
+        lock (_gate)
         {
-            onRegained();
-        }
+            if (until < _currentUntil || _stopping.IsCancellationRequested)
+            {
+                return;
+            }
 
-        Volatile.Write(ref _renewed, time.GetTimestamp());
-        Volatile.Write(ref _currentUntil, asked + (long)(lease.TotalSeconds * time.TimestampFrequency));
+            if (!IsCurrent)
+            {
+                onRegained();
+            }
+
+            Volatile.Write(ref _renewed, time.GetTimestamp());
+            Volatile.Write(ref _currentUntil, until);
+        }
     }
 
     private async Task RenewAsync(CancellationToken stopping)
@@ -77,7 +91,9 @@ internal sealed class GatewayRegistration(
         {
             while (await timer.WaitForNextTickAsync(stopping))
             {
-                await RenewOnceAsync();
+                // A call that went through a server which is gone takes ten seconds to fail, and must not hold up the next. A late answer still counts.
+                using var late = new CancellationTokenSource(RenewInterval, time);
+                await RenewOnceAsync().WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         catch (OperationCanceledException)
@@ -96,7 +112,7 @@ internal sealed class GatewayRegistration(
         catch (Exception exception)
         {
             // Renewals must go on, whatever failed. The first few failures are not logged, since a failover ends within that time.
-            if (++_failures == QuietFailures)
+            if (Interlocked.Increment(ref _failures) == QuietFailures)
             {
                 StreamingLog.RegistrationFailed(logger, exception);
             }

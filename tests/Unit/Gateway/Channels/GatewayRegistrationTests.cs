@@ -40,18 +40,40 @@ public sealed class GatewayRegistrationTests
         await registration.StopAsync();
     }
 
+    [Fact]
+    public async Task RenewalThatIsLost_DoesNotHoldUpTheNext()
+    {
+        using var registry = new Registry();
+        var time = new FakeTimeProvider();
+        using var registration = new GatewayRegistration(new GatewayId(1), () => registry, static () => { }, time, new FakeLogger());
+        await registration.StartAsync(null!);
+        Assert.True(await registry.NextCallAsync());
+
+        registry.IsSilent = true;
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(await registry.NextCallAsync());
+        registry.IsSilent = false;
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(await registry.NextCallAsync());
+    }
+
     private sealed class Registry : IGatewayRegistryGrain, IDisposable
     {
         private readonly SemaphoreSlim _calls = new(0);
 
         public Exception? Failure { get; set; }
 
+        public bool IsSilent { get; set; }
+
         public Task<bool> NextCallAsync() => _calls.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
 
         public Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer)
         {
+            var answer = IsSilent ? new TaskCompletionSource<TimeSpan>().Task
+                : Failure is null ? Task.FromResult(TimeSpan.FromSeconds(5))
+                : Task.FromException<TimeSpan>(Failure);
             _calls.Release();
-            return Failure is null ? Task.FromResult(TimeSpan.FromSeconds(5)) : Task.FromException<TimeSpan>(Failure);
+            return answer;
         }
 
         public Task UnregisterAsync(GatewayId gateway) => Task.CompletedTask;
