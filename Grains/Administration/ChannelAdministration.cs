@@ -22,7 +22,7 @@ public sealed partial class ChannelAdministration(
     private volatile Counting? _counting;
 
     public Task<StatsPage<ChannelStats>> ListAsync(string pattern, int offset, int limit) =>
-        grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(pattern, offset, limit);
+        LeaderCalls.RetryAsync(time, () => grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(pattern, offset, limit));
 
     /// <summary>The requests of one refresh of a page come together, and share a census unless channels have come or gone.</summary>
     public Task<Census> CountAsync()

@@ -181,14 +181,17 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
     private static async Task UseGatewayAsync(ServerCluster cluster)
     {
         await using var nats = await ServerCluster.ConnectAsync(cluster["g"]);
-        await nats.AskJetStreamAsync("STREAM.CREATE.GATE", """{"name":"GATE","num_replicas":3}""");
+        var created = await nats.RequestAsync("$JS.API.STREAM.CREATE.GATE", """{"name":"GATE","num_replicas":3}"""u8.ToArray());
+        Assert.True(created.Text.Contains("\"created\":", StringComparison.Ordinal), $"{created.Headers}{created.Text}\n{cluster.Logs}");
         var ack = await nats.RequestAsync("GATE", "through"u8.ToArray());
         Assert.True(ack.Text.Contains("\"seq\":1", StringComparison.Ordinal), $"{ack.Headers}{ack.Text}\n{cluster.Logs}");
         foreach (var node in cluster.Nodes)
         {
             await using var reader = await ServerCluster.ConnectAsync(node);
-            var stored = await reader.AskJetStreamAsync("STREAM.MSG.GET.GATE", """{"seq":1}""");
-            Assert.Equal("through"u8.ToArray(), stored.GetProperty("message").GetProperty("data").GetBytesFromBase64());
+            var stored = await reader.RequestAsync("$JS.API.STREAM.MSG.GET.GATE", """{"seq":1}"""u8.ToArray());
+            Assert.True(
+                stored.Text.Contains($"\"data\":\"{Convert.ToBase64String("through"u8)}\"", StringComparison.Ordinal),
+                $"{node.Name}: {stored.Headers}{stored.Text}\n{cluster.Logs}");
         }
 
         var deleted = await nats.RequestAsync("$JS.API.BAYOU.streams.delete", """{"stream":"GATE"}"""u8.ToArray());

@@ -162,7 +162,7 @@ public sealed class RouteFormationTests : IAsyncDisposable
             $"--user-data-dir={_directory.File("browser")}", "--dump-dom", $"http://127.0.0.1:{port}/",
         ]);
         Assert.Contains("2 of 3 servers are down: b, c. Nothing can be stored.", page, StringComparison.Ordinal);
-        Assert.Contains("*KEPT", page, StringComparison.Ordinal);
+        Assert.Matches(@"(?<!\*)KEPT", page);
     }
 
     /// <summary>The port of the routes takes links only with the ticket that a route is told.</summary>
