@@ -2,6 +2,8 @@ using System.Buffers;
 using System.Security.Cryptography;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
@@ -27,10 +29,10 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
     {
         var listed = Generation.Parser.ParseFrom((await source.ListAsync(pattern)).Span);
         var saved = (former?.Channels ?? []).Select(static channel => channel.Name).ToHashSet(StringComparer.Ordinal);
-        if (listed.Channels.FirstOrDefault(channel => channel.IsUnfinished && saved.Contains(channel.Name)) is { } unfinished)
+        if (listed.Channels.FirstOrDefault(channel => channel.IsUnfinished && saved.Contains(channel.Name) && !IsMoving(channel)) is { } unfinished)
         {
             throw new IOException(
-                $"Stream {unfinished.Stream} is being restored or moved, and a generation without it could push out its only copy. "
+                $"Stream {unfinished.Stream} is being restored, and a generation without it could push out its only copy. "
                 + "Try again when that is over, or delete the stream if its restore has broken off.");
         }
 
@@ -54,6 +56,10 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
         return generation;
     }
+
+    /// <summary>Whether a stream is the hidden copy of a move. The other cluster has it whole.</summary>
+    private static bool IsMoving(SavedChannel channel) =>
+        !StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).IsServed;
 
     private async Task WriteAsync(SavedChannel channel, ReadOnlyMemory<byte> captured, SavedChannel? former)
     {

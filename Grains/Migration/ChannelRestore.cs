@@ -82,6 +82,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     private static string ReasonOf(StreamChange change) => change.Outcome switch
     {
         StreamOutcome.Exists => "it exists",
+        StreamOutcome.CaseClash => "another stream has its name in other upper and lower case",
         StreamOutcome.SubjectsTaken => "another stream has its subjects",
         StreamOutcome.TooMany => "the limit of streams is reached",
         StreamOutcome.NoServers or StreamOutcome.NoZones => "too few servers or zones suit its replicas",
