@@ -14,6 +14,7 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
     /// <summary>The reason for a refused change of a stream, as the end of a sentence.</summary>
     public static string ReasonOf(StreamChange change) => change.Outcome switch
     {
+        StreamOutcome.CaseClash => "the new home has a stream of this name in other upper and lower case",
         StreamOutcome.SubjectsTaken => "another stream of the new home has its subjects",
         StreamOutcome.TooMany => "the new home has reached its limit of streams",
         StreamOutcome.NoServers or StreamOutcome.NoZones => "too few servers or zones of the new home suit its replicas",

@@ -106,8 +106,12 @@ internal sealed partial class JetStreamApi
     /// <summary>Counts the account's API requests.</summary>
     public ApiCounts Counts { get; }
 
-    /// <summary>Whether an ack in the short form may be for this JetStream. In a super-cluster, a server that has yet to join has made its subject.</summary>
-    private bool TakesShortAcks => !Receivers.IsAlwaysLong && (_domain is null || SuperCluster is not { Calls.MeetsOtherJetStream: true });
+    /// <summary>
+    /// Whether an ack in the short form is for this JetStream. In a super-cluster, a server that has yet to join has made its subject, unless a leaf or
+    /// another cluster can have.
+    /// </summary>
+    private bool TakesShortAcks => !Receivers.IsAlwaysLong
+        && (_domain is null || SuperCluster is null || (!_router.HasLeaves && !SuperCluster.Calls.MeetsOtherJetStream));
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 

@@ -105,13 +105,22 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public string? FindHome(string name, StreamMark mark)
     {
         var (cluster, own) = (SuperCluster!, FindInCatalog(name));
+
+        // After a forced cancel, a higher generation may be that of the other branch, where the same sequence is another message.
+        var moved = cluster.Directory.View.FindMoved(KeyOf(name));
+        if (moved.FirstOrDefault(entry => mark.IsFrom(entry.Home) && mark.Fits(entry.Created) && entry.Generation == mark.Generation) is { } branch
+            && moved.Any(other => other.Fork != branch.Fork))
+        {
+            return branch.Home;
+        }
+
         if (own is not null && (mark.IsFrom(cluster.Name) ? mark.Fits(own.Created) : mark.HasBecome(own.Created, own.Generation)))
         {
             return cluster.Name;
         }
 
         // A route changes a moment before the view does. A stream that the catalog lacks may be new, or the view of a channel.
-        var listed = cluster.Directory.View.FindMoved(KeyOf(name)).Prepend(cluster.Publishes.Find(KeyOf(name)));
+        var listed = moved.Prepend(cluster.Publishes.Find(KeyOf(name)));
         return listed.FirstOrDefault(entry => entry is not null && entry.Home != cluster.Name && mark.HasBecome(entry.Created, entry.Generation))?.Home
             ?? (!mark.IsFrom(cluster.Name) ? cluster.Calls.InReach.FirstOrDefault(mark.IsFrom) : own is null ? cluster.Name : null);
     }

@@ -92,6 +92,9 @@ public sealed record DirectoryEntry
         };
     }
 
+    /// <summary>Whether this is what an entry of the same stream has become, and not a rival that a forced cancel has parted from it.</summary>
+    internal bool Succeeds(DirectoryEntry entry) => Generation > entry.Generation && (Fork == entry.Fork || entry.Generation < Fork);
+
     /// <summary>As much of the configuration as the rules for other streams look at.</summary>
     internal StreamConfig ToConfig() => new()
     {

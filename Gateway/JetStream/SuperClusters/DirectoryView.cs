@@ -27,9 +27,9 @@ public sealed class DirectoryView
         // While a stream moves, both of its homes may list it.
         Entries =
         [
-            .. listed.GroupBy(static entry => (entry.Key, entry.Created, entry.Fork))
-                .SelectMany(static same => same.Where(entry => entry.Generation == same.Max(static other => other.Generation)))
-                .OrderByDescending(static entry => entry.Generation).DistinctBy(static entry => (entry.Key, entry.Home))
+            .. listed.GroupBy(static entry => (entry.Key, entry.Created))
+                .SelectMany(static same => same.Where(entry => !same.Any(other => other.Succeeds(entry))))
+                .DistinctBy(static entry => (entry.Key, entry.Home))
                 .OrderBy(static entry => entry.Key, StringComparer.Ordinal).ThenBy(static entry => entry, ByAge),
         ];
         foreach (var namesakes in Entries.GroupBy(static entry => entry.Key, StringComparer.Ordinal))

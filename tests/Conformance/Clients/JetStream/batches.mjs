@@ -35,12 +35,17 @@ await check({
   },
 
   async batch_with_a_gap_is_abandoned({ nc, js, jsm }) {
+    // Before the stream is made: a publish could overtake the subscription on the way to another region.
+    const advisories = nc.subscribe("$JS.EVENT.ADVISORY.STREAM.BATCH_ABANDONED.*");
     const name = await stream({ js, jsm }, 0, { allow_atomic: true });
-    const advisories = nc.subscribe(`$JS.EVENT.ADVISORY.STREAM.BATCH_ABANDONED.${name}`);
     nc.publish(`${name}.a`, "x", part("gap", 1));
     await refused(js.publish(`${name}.a`, "x", part("gap", 3, commit)), 10176, "atomic publish batch is incomplete");
-    const { batch, reason } = (await take(advisories, 1))[0].json();
-    assert.deepEqual([batch, reason, await messageCount(jsm, name)], ["gap", "incomplete", 0]);
+    for await (const advisory of advisories) {
+      if (!advisory.subject.endsWith(`.${name}`)) continue;
+      const { batch, reason } = advisory.json();
+      assert.deepEqual([batch, reason, await messageCount(jsm, name)], ["gap", "incomplete", 0]);
+      break;
+    }
     await refused(js.publish(`${await stream({ js, jsm })}.a`, "x", part("off", 1, commit)), 10174, "atomic publish is disabled");
   },
 

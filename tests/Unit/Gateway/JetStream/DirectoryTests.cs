@@ -36,7 +36,8 @@ public sealed class DirectoryTests
     public void StreamThatWasTakenBackByForce_StaysInConflictWhereverItMoves()
     {
         var opened = Entry("s", "west", 1, "a") with { Generation = 1 };
-        var view = new DirectoryView("east", [opened, opened with { Home = "east", Fork = 1 }, opened with { Home = "north", Fork = 1, Generation = 2 }]);
+        var taken = opened with { Home = "east", Fork = 1 };
+        var view = new DirectoryView("east", [Entry("s", "south", 1, "a"), opened, taken, taken with { Home = "north", Generation = 2 }]);
         var conflict = Assert.Single(view.Conflicts);
         Assert.Equal(("north", "west"), (conflict.Older.Home, conflict.Younger.Home));
     }
