@@ -57,7 +57,8 @@ internal sealed class Bodies(Values values)
 
     public Shape StepDown => field ??= Of(("placement", Placement));
 
-    public Shape Peer => field ??= Of(("peer", Server), ("peer_id", Text("unknown")), ("server", Server), ("tags", List(Text("tag"))));
+    public Shape Peer => field ??= Of(
+        ("peer", Server), ("peer_id", Text("unknown")), ("server", Server), ("tags", List(Text("tag"))), ("cluster", Text("here")), ("force", Flag));
 
     public Shape Pause => field ??= Of(("pause_until", Time));
 

@@ -198,7 +198,9 @@ internal sealed partial class Script
             < 2 => Ask("STREAM.LEADER.STEPDOWN", Body(_bodies.StepDown)),
             2 => Ask("CONSUMER.LEADER.STEPDOWN", Body(_bodies.StepDown), _values.Consumer()),
             3 => Ask(_dice.Pick("STREAM.PEER.REMOVE", "STREAM.PEER.EVACUATE"), Body(_bodies.Peer, "peer")),
-            4 => OfSystem(Request.Api + "META.LEADER.STEPDOWN", Body(_bodies.StepDown)),
+            4 => _dice.OneIn(3)
+                ? OfSystem($"{Request.Api}META.FORGET.{Odd("here")}", "")
+                : OfSystem(Request.Api + "META.LEADER.STEPDOWN", Body(_bodies.StepDown)),
             5 => _dice.OneIn(2)
                 ? OfSystem(Request.Api + "SERVER.REMOVE", $$"""{"peer":{{_dice.Pick(Quote(_values.ExtremeText()), _values.ExtremeJson())}}}""")
                 : OfSystem(Request.Api + "SERVER.EVACUATE", Body(_bodies.Peer, "peer")),

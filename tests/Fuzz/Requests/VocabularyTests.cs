@@ -10,7 +10,6 @@ using Xunit;
 namespace Bayou.Fuzz.Requests;
 
 /// <summary>The fuzzer really sends every subject, field and header that the server knows. A new one fails here until the fuzzer has learned it.</summary>
-[Trait("Stage", "extended")]
 public sealed partial class VocabularyTests
 {
     private static readonly (string Subject, Type Body)[] BodyTypes =
