@@ -99,12 +99,17 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     {
         var cluster = await nodes.GetAsync();
         var (healthy, drained, down) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        await using var connection = await ServerCluster.ConnectAsync([healthy]);
+
+        // The format levels for streams and their placement are raised only while all servers are up.
+        await StreamApi.CreateAsync(connection, _stream, replicas: 1);
+        await UpdateAsync(connection, replicas: 3);
         await healthy.Process.AdministerAsync("cluster drain " + drained.Name);
         await down.KillAsync();
         await healthy.Process.WaitForPageAsync(
-            "/bayou/cluster", static page => page.GetProperty("servers").EnumerateArray().Any(static server => !server.GetProperty("alive").GetBoolean()));
+            "/bayou/cluster",
+            static page => page.GetProperty("servers").EnumerateArray().Any(static server => server.GetProperty("state").ValueEquals("dead")));
 
-        await using var connection = await ServerCluster.ConnectAsync([healthy]);
         foreach (var name in Enumerable.Range(0, 4).Select(i => $"{_stream}x{i}"))
         {
             await StreamApi.CreateAsync(connection, name, replicas: 1);
