@@ -10,7 +10,7 @@ permissions:
 jobs:
   long:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 } # The upgrade tests build the released commits.

@@ -13,7 +13,7 @@ jobs:
       matrix:
         stage: [ all, extended ]
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with: { fetch-depth: 0 } # The upgrade test builds the last release.
