@@ -99,7 +99,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         }
 
         var content = new Command { Group = group.Value, Request = request, Data = ByteString.CopyFrom(command.Span) };
-        workerOf(group).Post(new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Control, FrameItem.Command, content)));
+        workerOf(group).Post(new Sending(target, PeerLane.Control, FrameItem.Command, content));
         try
         {
             if (!await asked.Task.EndsWithinAsync(services.Options.ProposalTimeout + Pause, services.Time))

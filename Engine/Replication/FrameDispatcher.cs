@@ -48,7 +48,7 @@ internal sealed class FrameDispatcher(
         }
 
         var reader = new FrameReader(frame);
-        var deliveries = new SortedDictionary<int, (ReplicaWorker Worker, PeerDelivery Delivery)>();
+        PeerDelivery? deliveries = null;
         while (reader.TryNext(out var kind, out var content))
         {
             if (kind == FrameItem.Formation)
@@ -57,13 +57,13 @@ internal sealed class FrameDispatcher(
             }
             else if (isMember)
             {
-                Take(header.From, kind, content, deliveries);
+                Take(header.From, kind, content, ref deliveries);
             }
         }
 
-        foreach (var (worker, delivery) in deliveries.Values)
+        for (; deliveries is not null; deliveries = deliveries.Next)
         {
-            worker.Post(delivery);
+            deliveries.Worker.Post(deliveries);
         }
     }
 
@@ -96,45 +96,44 @@ internal sealed class FrameDispatcher(
             && !current.Silos.ContainsKey(header.From);
     }
 
-    private void Take(
-        SiloNumber from, FrameItem kind, ReadOnlyMemory<byte> content, SortedDictionary<int, (ReplicaWorker Worker, PeerDelivery Delivery)> deliveries)
+    private void Take(SiloNumber from, FrameItem kind, ReadOnlyMemory<byte> content, ref PeerDelivery? deliveries)
     {
         switch (kind)
         {
             case FrameItem.Raft:
                 var message = RaftMessageCodec.Read(content, out var group);
-                DeliveryFor(group).Add(group, message);
+                DeliveryFor(from, group, ref deliveries).Add(group, message);
                 break;
             case FrameItem.Heartbeat:
                 receiver.OnHeartbeat(from, Heartbeat.Parser.ParseFrom(content.Span));
                 break;
             case FrameItem.ChunkRequest:
                 var request = ChunkRequest.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(request.Group)).Add(new GroupId(request.Group), request);
+                DeliveryFor(from, new GroupId(request.Group), ref deliveries).Add(new GroupId(request.Group), request);
                 break;
             case FrameItem.Chunk:
                 var chunk = Chunk.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(chunk.Group)).Add(new GroupId(chunk.Group), chunk);
+                DeliveryFor(from, new GroupId(chunk.Group), ref deliveries).Add(new GroupId(chunk.Group), chunk);
                 break;
             case FrameItem.LogStatusRequest:
                 var question = LogStatusRequest.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(question.Group)).Add(new GroupId(question.Group), question);
+                DeliveryFor(from, new GroupId(question.Group), ref deliveries).Add(new GroupId(question.Group), question);
                 break;
             case FrameItem.LogStatus:
                 var status = LogStatus.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(status.Group)).Add(new GroupId(status.Group), status);
+                DeliveryFor(from, new GroupId(status.Group), ref deliveries).Add(new GroupId(status.Group), status);
                 break;
             case FrameItem.SnapshotFailed:
                 var failed = SnapshotFailed.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(failed.Group)).Add(new GroupId(failed.Group), failed);
+                DeliveryFor(from, new GroupId(failed.Group), ref deliveries).Add(new GroupId(failed.Group), failed);
                 break;
             case FrameItem.ManifestRequest:
                 var inquiry = ManifestRequest.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(inquiry.Group)).Add(new GroupId(inquiry.Group), inquiry);
+                DeliveryFor(from, new GroupId(inquiry.Group), ref deliveries).Add(new GroupId(inquiry.Group), inquiry);
                 break;
             case FrameItem.Manifest:
                 var manifest = Manifest.Parser.ParseFrom(content.Span);
-                DeliveryFor(new GroupId(manifest.Group)).Add(new GroupId(manifest.Group), manifest);
+                DeliveryFor(from, new GroupId(manifest.Group), ref deliveries).Add(new GroupId(manifest.Group), manifest);
                 break;
             case FrameItem.Command:
                 receiver.OnCommand(from, Command.Parser.ParseFrom(content.Span));
@@ -146,17 +145,21 @@ internal sealed class FrameDispatcher(
                 receiver.OnOther(from, kind, content);
                 break;
         }
+    }
 
-        PeerDelivery DeliveryFor(GroupId group)
+    /// <summary>The delivery for the worker of a group, which is added to the frame's list if there is none yet.</summary>
+    private PeerDelivery DeliveryFor(SiloNumber from, GroupId group, ref PeerDelivery? deliveries)
+    {
+        var worker = workerOf(group);
+        for (var known = deliveries; known is not null; known = known.Next)
         {
-            var worker = workerOf(group);
-            if (!deliveries.TryGetValue(worker.Number, out var entry))
+            if (known.Worker == worker)
             {
-                deliveries[worker.Number] = entry = (worker, new PeerDelivery(from, chunks));
+                return known;
             }
-
-            return entry.Delivery;
         }
+
+        return deliveries = new PeerDelivery(from, chunks) { Worker = worker, Next = deliveries };
     }
 }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -10,21 +11,26 @@ namespace Bayou.Replication;
 /// <summary>Items of one frame for the groups of one worker.</summary>
 internal sealed class PeerDelivery(SiloNumber from, ChunkServer chunks) : WorkerTask
 {
-    private readonly List<(GroupId Group, RaftMessage Message)> _messages = [];
-    private readonly List<(GroupId Group, IMessage Content)> _others = [];
+    private readonly List<(GroupId Group, RaftMessage Message)> _messages = new(1);
+    private List<(GroupId Group, IMessage Content)>? _others;
+
+    public required ReplicaWorker Worker { get; init; }
+
+    /// <summary>The items of the same frame for another worker.</summary>
+    public PeerDelivery? Next { get; init; }
 
     public void Add(GroupId group, in RaftMessage message) => _messages.Add((group, message));
 
-    public void Add(GroupId group, IMessage content) => _others.Add((group, content));
+    public void Add(GroupId group, IMessage content) => (_others ??= []).Add((group, content));
 
     public override void Run(ReplicaWorker worker)
     {
-        foreach (var (group, message) in _messages)
+        foreach (ref readonly var item in CollectionsMarshal.AsSpan(_messages))
         {
-            worker.Deliver(group, message);
+            worker.Deliver(item.Group, item.Message);
         }
 
-        foreach (var (group, content) in _others)
+        foreach (var (group, content) in CollectionsMarshal.AsSpan(_others))
         {
             if (worker.Find(group) is { } replica)
             {

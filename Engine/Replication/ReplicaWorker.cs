@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using Bayou.Links;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication.Peers;
+using Google.Protobuf;
 
 namespace Bayou.Replication;
 
@@ -33,6 +35,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly Queue<Replica> _unattended = new();
     private readonly EarlyVotes _earlyVotes = new();
     private int _isScheduled;
+
+    /// <summary>The thread that runs the tasks of a round whose outbox is not flushed yet; 0 for none.</summary>
+    private int _thread;
 
     /// <summary>A task that was taken out of the inbox and has not run yet.</summary>
     private WorkerTask? _held;
@@ -80,6 +85,19 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         if (!_inbox.IsEmpty && Interlocked.Exchange(ref _isScheduled, 1) == 0)
         {
             scheduler.Schedule(this);
+        }
+    }
+
+    /// <summary>Sends an item to another silo: with the messages of this round if called in one, otherwise in the next. Any thread.</summary>
+    public void Send(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content)
+    {
+        if (_thread == Environment.CurrentManagedThreadId)
+        {
+            outbox.Add(target, lane, kind, content);
+        }
+        else
+        {
+            Post(new Sending(target, lane, kind, content));
         }
     }
 
@@ -334,6 +352,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private bool RunInbox(bool isVisit, ref int left)
     {
         var longTasks = 0;
+        _thread = Environment.CurrentManagedThreadId;
         while (left > 0 && longTasks < LongTasksPerRound && (_held is not null || _inbox.TryDequeue(out _held)))
         {
             if (isVisit && _held.MayBlock)
@@ -356,6 +375,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
 
         _touched.Clear();
+        _thread = 0;
         outbox.Flush();
         return _held is null && left > 0;
     }

@@ -1,3 +1,8 @@
+using Bayou.Links;
+using Bayou.Records;
+using Bayou.Replication.Peers;
+using Google.Protobuf;
+
 namespace Bayou.Replication;
 
 /// <summary>Something for a worker to do in its turn.</summary>
@@ -31,6 +36,12 @@ internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock =
             action(worker);
         }
     }
+}
+
+/// <summary>Puts an item for another silo into the worker's outbox.</summary>
+internal sealed class Sending(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content) : WorkerTask
+{
+    public override void Run(ReplicaWorker worker) => worker.Outbox.Add(target, lane, kind, content);
 }
 
 /// <summary>Something for a replica to do on its worker.</summary>

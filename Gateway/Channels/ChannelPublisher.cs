@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Sends the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
+/// Sends the publishes of all this gateway's clients to one channel. Publishes that arrive while many are under way form the next batch; no timer delays a
 /// batch. Calls leave in order and their answers are passed on in order, so the pub acks of a channel come in the order of its publishes.
 /// </summary>
 public sealed partial class ChannelPublisher(
@@ -29,6 +29,12 @@ public sealed partial class ChannelPublisher(
     /// their order.
     /// </summary>
     private const int Window = 16;
+
+    /// <summary>
+    /// A small batch waits while more than this many times its publishes are under way, and grows meanwhile. Three waiting publishers each get a
+    /// call at once; a hundred share a few calls, since a call costs every replica much more than a message does.
+    /// </summary>
+    private const int GatherFactor = 2;
 
     /// <summary>A batch is closed at this size: large enough to fill a call, small enough to stay off the large object heap.</summary>
     private const int TargetBatchBytes = 64 * 1024;
@@ -55,6 +61,7 @@ public sealed partial class ChannelPublisher(
     private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
+    private int _publishesUnderWay;
 
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
@@ -237,6 +244,7 @@ public sealed partial class ChannelPublisher(
 
             var bytes = new BatchBytes(batch.Build(_producerId, _nextNumber++, ahead: _underWay.Count));
             _underWay.Enqueue(batch);
+            _publishesUnderWay += batch.PublishCount;
             call = _route.Append(bytes);
             return true;
         }
@@ -249,7 +257,7 @@ public sealed partial class ChannelPublisher(
             return true;
         }
 
-        if (_open.Count == 0)
+        if (_open.Count == 0 || (_underWay.Count > 1 && _open.Count * GatherFactor < _publishesUnderWay && _open.Length < TargetBatchBytes / 4))
         {
             return false;
         }
@@ -321,6 +329,7 @@ public sealed partial class ChannelPublisher(
             if (_underWay.TryPeek(out batch!) && batch.Result is not null)
             {
                 _underWay.Dequeue();
+                _publishesUnderWay -= batch.PublishCount;
                 _answered?.SetResult();
                 _answered = null;
                 Volatile.Write(ref _waitingSince, _underWay.Count == 0 ? 0 : channels.Time.GetTimestamp());

@@ -23,7 +23,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
     public int Length => _records.Length;
 
     /// <summary>Number of publishes in the batch, whether it is open or sent.</summary>
-    public int PublishCount => _senders.Sum(static sender => sender.Count);
+    public int PublishCount { get; private set; }
 
     /// <summary>Senders in the order of the publishes; a sender may appear more than once.</summary>
     public IReadOnlyList<Sender> Senders => _senders;
@@ -45,6 +45,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
         _records.Add(message);
         AddAck(ackInbox, message.MessageId);
         Cost += message.Cost;
+        PublishCount++;
         if (_senders.Count > 0 && _senders[^1] is var last && last.Connection == sender)
         {
             _senders[^1] = new Sender(sender, last.Count + 1, last.Cost + message.Cost);
@@ -116,6 +117,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
 
         _senders.Clear();
         Cost = 0;
+        PublishCount = 0;
         _ackBytes = 0;
         _sent = default;
         Result = null;

@@ -21,9 +21,12 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     /// <summary>How long to wait for an answer. After that the batch is sent again, and a leader with a slow disk recognises the repetition.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    private readonly OpenRequests<PublishResult> _underWay = new(time, Timeout, peers.Current.FirstRequest, PublishResult.Lost);
+    private readonly OpenRequests<PublishResult> _underWay = new(time, Timeout, peers.Current.FirstRequest, PublishResult.Lost, isFollowedAtOnce: true);
 
-    /// <summary>Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. Any thread.</summary>
+    /// <summary>
+    /// Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. The caller gives the bytes away. Any
+    /// thread.
+    /// </summary>
     public bool TryForward(ChannelReplica channel, BatchBytes batch, [NotNullWhen(true)] out Task<PublishResult>? answer)
     {
         answer = null;
@@ -34,7 +37,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         }
 
         (var request, answer) = _underWay.Add(() => channel.RemoteLeader != leader);
-        channel.Replica.Post(Sending(channel.Group, leader, request, batch));
+        channel.Replica.Post(Sending(channel.Group, leader, request, batch.Bytes));
         return true;
     }
 
@@ -42,10 +45,13 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     public async Task<PublishResult?> TryForwardAsync(ChannelRegistry channels, GroupId group, ReplicaWorker worker, BatchBytes batch)
     {
         PublishResult? result = null;
+
+        // A grain that had the batch before may still stamp it.
+        var bytes = batch.Bytes.ToArray();
         foreach (var silo in channels.RemoteCandidates(group))
         {
             var (request, answer) = _underWay.Add(() => !channels.RemoteCandidates(group).Contains(silo));
-            worker.Post(Sending(group, silo, request, batch));
+            worker.Post(Sending(group, silo, request, bytes));
             result = (await answer).After(result ?? PublishResult.NotHere);
             if (result is { Retry: not PublishRetry.Elsewhere })
             {
@@ -66,6 +72,37 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     public static void OnPublish(ChannelReplica channel, SiloNumber from, Publish publish) =>
         channel.Replica.Post(new WorkerAction(worker => _ = AnswerAsync(channel, from, publish)));
 
+    /// <summary>Reads a forwarded batch. A large one stays in its frame: the parser would copy it to where each garbage collection moves it again.</summary>
+    public static Publish Read(ReadOnlyMemory<byte> content)
+    {
+        if (content.Length < PublishProposal.LargeBatchBytes || !MemoryMarshal.TryGetArray(content, out var part))
+        {
+            return Publish.Parser.ParseFrom(content.Span);
+        }
+
+        using var input = new CodedInputStream(part.Array!, part.Offset, part.Count);
+        var publish = new Publish();
+        while (input.ReadTag() is var tag and not 0)
+        {
+            switch (WireFormat.GetTagFieldNumber(tag))
+            {
+                case Publish.GroupFieldNumber:
+                    publish.Group = input.ReadUInt64();
+                    break;
+                case Publish.RequestFieldNumber:
+                    publish.Request = input.ReadUInt64();
+                    break;
+                case Publish.BatchFieldNumber when input.ReadLength() is var length && input.Position + length == part.Offset + part.Count:
+                    publish.Batch = UnsafeByteOperations.UnsafeWrap(content[^length..]);
+                    return publish;
+                default:
+                    return Publish.Parser.ParseFrom(content.Span);
+            }
+        }
+
+        return publish;
+    }
+
     /// <summary>Encodes the result of a batch for the wire.</summary>
     public static PublishAnswer Encode(ulong request, in PublishResult result) => new()
     {
@@ -85,12 +122,8 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             IsUntaken = answer.IsUntaken,
         };
 
-    private static WorkerAction Sending(GroupId group, SiloNumber target, ulong request, BatchBytes batch)
-    {
-        // Copy the batch: the gateway reuses its buffer after a timeout, and the worker may run later than that.
-        var content = new Publish { Group = group.Value, Request = request, Batch = ByteString.CopyFrom(batch.Bytes.Span) };
-        return new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelFrames.Publish, content));
-    }
+    private static Sending Sending(GroupId group, SiloNumber target, ulong request, ReadOnlyMemory<byte> batch) => new(
+        target, PeerLane.Append, ChannelFrames.Publish, new Publish { Group = group.Value, Request = request, Batch = UnsafeByteOperations.UnsafeWrap(batch) });
 
     private static async Task AnswerAsync(ChannelReplica channel, SiloNumber from, Publish publish)
     {
@@ -108,7 +141,6 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             }
         }
 
-        var answer = Encode(publish.Request, result);
-        channel.Replica.Post(new WorkerAction(worker => worker.Outbox.Add(from, PeerLane.Append, ChannelFrames.PublishAnswer, answer)));
+        channel.Replica.Worker.Send(from, PeerLane.Append, ChannelFrames.PublishAnswer, Encode(publish.Request, result));
     }
 }

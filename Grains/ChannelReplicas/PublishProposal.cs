@@ -10,7 +10,7 @@ namespace Bayou.Grains.ChannelReplicas;
 internal sealed class PublishProposal(Replica replica, ChannelReplica channel, RecordBatch header, Memory<byte> batch) : Proposal(replica)
 {
     /// <summary>Full batches come from a client that sends without waiting. Its thread goes on reading, while another one stamps and compresses.</summary>
-    private const int LargeBatchBytes = 32 << 10;
+    public const int LargeBatchBytes = 32 << 10;
 
     // Continuations run inline to save a thread switch: an in-process gateway continues on the worker, a grain on its own scheduler.
     private readonly TaskCompletionSource<PublishResult> _applied = new();

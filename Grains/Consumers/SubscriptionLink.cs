@@ -265,7 +265,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     private void Say(SiloNumber target, GroupId group, SubscriptionWord word)
     {
         word.Sent = services.Now;
-        workerOf(group).Post(new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelFrames.Subscription, word)));
+        workerOf(group).Post(new Sending(target, PeerLane.Append, ChannelFrames.Subscription, word));
     }
 }
 

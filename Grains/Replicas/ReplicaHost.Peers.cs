@@ -159,7 +159,7 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         switch (kind)
         {
             case ChannelFrames.Publish:
-                var publish = Publish.Parser.ParseFrom(content.Span);
+                var publish = PublishForwarder.Read(content);
                 if (FindChannel(new GroupId(publish.Group)) is { } channel)
                 {
                     PublishForwarder.OnPublish(channel, from, publish);

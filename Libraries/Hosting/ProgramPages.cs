@@ -60,5 +60,5 @@ internal sealed class ProgramPages
     }
 
     private static bool IsCode(string file) => file == Environment.ProcessPath || file.EndsWith(".dll", StringComparison.Ordinal)
-        || Path.GetFileName(file) is "libcoreclr.so" or "libclrjit.so";
+        || (Path.GetFileName(file) is var name && name.StartsWith("lib", StringComparison.Ordinal) && name.Contains(".so", StringComparison.Ordinal));
 }

@@ -18,7 +18,7 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
 
     private const int LaneCount = 3;
 
-    private readonly SortedDictionary<SiloNumber, FrameBuilder[]> _frames = [];
+    private readonly SortedList<SiloNumber, FrameBuilder[]> _frames = [];
 
     public void Add(GroupId group, in RaftMessage message)
     {
@@ -33,8 +33,9 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
 
     public void Flush()
     {
-        foreach (var (target, lanes) in _frames)
+        for (var i = 0; i < _frames.Count; i++)
         {
+            var (target, lanes) = (_frames.GetKeyAtIndex(i), _frames.GetValueAtIndex(i));
             for (var lane = 0; lane < LaneCount; lane++)
             {
                 Flush(target, (PeerLane)lane, lanes[lane]);
