@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using static Bayou.Records.RecordBatchLayout;
 
 namespace Bayou.Records;
@@ -287,6 +288,7 @@ public readonly struct RecordBatch
 
         public readonly Enumerator GetEnumerator() => this;
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool MoveNext()
         {
             if (_rest.IsEmpty)

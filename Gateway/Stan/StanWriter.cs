@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Bayou.Gateway.Stan;
 
@@ -29,6 +30,7 @@ internal static class StanWriter
         return length + WriteNumber(target[length..], 7, redeliveryCount);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteBytes(Span<byte> target, int field, ReadOnlySpan<byte> value)
     {
         if (value.IsEmpty)
@@ -42,6 +44,7 @@ internal static class StanWriter
         return length + value.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteNumber(Span<byte> target, int field, ulong value)
     {
         if (value == 0)
@@ -53,6 +56,7 @@ internal static class StanWriter
         return 1 + WriteVarint(target[1..], value);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteVarint(Span<byte> target, ulong value)
     {
         var count = (BitOperations.Log2(value | 1) / 7) + 1;

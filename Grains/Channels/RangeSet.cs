@@ -63,8 +63,14 @@ public sealed class RangeSet
             end++;
         }
 
-        _ranges.RemoveRange(start, end - start);
-        _ranges.Insert(start, new(first, last));
+        if (start == end)
+        {
+            _ranges.Insert(start, range);
+            return;
+        }
+
+        _ranges[start] = new(first, last);
+        _ranges.RemoveRange(start + 1, end - start - 1);
     }
 
     public void Remove(SequenceRange range)

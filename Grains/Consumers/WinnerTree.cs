@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
@@ -19,6 +21,7 @@ internal sealed class WinnerTree
 
     private int Width => _nodes.Length / 2;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Set(int place, long number)
     {
         while (place >= Width)

@@ -20,6 +20,7 @@ public static class Varint
     }
 
     /// <summary>Writes a number, and returns the bytes written.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Write(Span<byte> target, ulong value)
     {
         var length = 0;

@@ -42,7 +42,7 @@ public static class ServerWriter
     public static int WriteMessage(
         Span<byte> destination, in PublishedMessage message, ReadOnlySpan<byte> sid, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
-        var position = Append(destination, 0, withHeaders ? "HMSG "u8 : "MSG "u8);
+        var position = withHeaders ? Append(destination, 0, "HMSG "u8) : Append(destination, 0, "MSG "u8);
         position = AppendWord(destination, position, message.ShownSubject);
         position = AppendWord(destination, position, sid);
         if (!message.ReplyTo.IsEmpty)

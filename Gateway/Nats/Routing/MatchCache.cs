@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -22,6 +23,7 @@ internal sealed class MatchCache(bool isOfClient)
     public bool IsEmpty => _slots.Length == 0;
 
     /// <summary>The match of a subject, from this cache or else from the tree.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public MatchResult Get(SubjectTree tree, ReadOnlySpan<byte> subject)
     {
         var slots = _slots;

@@ -11,7 +11,13 @@ internal sealed class MatchResult(
     public byte[] Subject { get; } = subject;
 
     /// <summary>Bytes of the tokens at the end of <see cref="Subject"/> that only wildcards have looked at; 0 if the match depends on all tokens.</summary>
-    public int OpenBytes { get; init; }
+    public int OpenBytes
+    {
+        get;
+        init => (field, OpenSeparators) = (value, Subject.AsSpan(^value..).Count(SubjectRules.Separator));
+    }
+
+    private int OpenSeparators { get; init; }
 
     /// <summary>The tree's generation for which <see cref="OpenBytes"/> holds. The match of the subject itself may outlive it in the tree's cache.</summary>
     public long Generation { get; init; }
@@ -103,7 +109,11 @@ internal sealed class MatchResult(
         }
 
         var rest = other[stem.Length..];
-        return rest.Count(SubjectRules.Separator) == Subject.AsSpan(stem.Length).Count(SubjectRules.Separator) && CanBeOpen(rest);
+
+        // The inbox of an ack differs in one token, which takes one search instead of four.
+        return rest.ContainsAny(SubjectRules.Separator, (byte)'*', (byte)'>')
+            ? rest.Count(SubjectRules.Separator) == OpenSeparators && CanBeOpen(rest)
+            : OpenSeparators == 0 && !rest.IsEmpty;
     }
 
     /// <summary>Whether tokens are all alike to wildcards. An empty token matches nothing, and a published wildcard equals a subscription's own.</summary>

@@ -269,7 +269,8 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     /// <summary>Has a subscriber told of the end of this read, as if it had got a message.</summary>
     public void RememberTouched(IInternalSubscriber subscriber)
     {
-        if (!_internalsTouched.Contains(subscriber))
+        // Most messages of a read go to the same subscriber.
+        if ((_internalsTouched is not [.., var last] || last != subscriber) && !_internalsTouched.Contains(subscriber))
         {
             _internalsTouched.Add(subscriber);
         }

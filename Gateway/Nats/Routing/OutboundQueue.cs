@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
@@ -407,6 +408,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         _tailLength = 0;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private AppendResult Commit(int length)
     {
         _tailLength += length;

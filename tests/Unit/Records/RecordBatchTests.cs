@@ -146,6 +146,19 @@ public sealed class RecordBatchTests
     [InlineData("The quick brown fox jumps over the lazy dog", 0x22620404u)]
     public void Checksum_IsCrc32C(string text, uint expected) => Assert.Equal(expected, Checksum.Crc32C(Sample.Bytes(text)));
 
+    [Fact]
+    public void Checksum_OfAnyLength_IsThatOfOneByteAfterTheOther()
+    {
+        var bytes = new byte[2000];
+        new Random(1).NextBytes(bytes);
+        var crc = uint.MaxValue;
+        for (var length = 1; length < bytes.Length; length++)
+        {
+            crc = System.Numerics.BitOperations.Crc32C(crc, bytes[length]);
+            Assert.Equal(~crc, Checksum.Crc32C(bytes.AsSpan(1, length)));
+        }
+    }
+
     private static byte[] Stamped()
     {
         var bytes = Sample.Build(Three);

@@ -1,6 +1,7 @@
 using Bayou.Links;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
+using Bayou.Replication.Peers.Wire;
 using Bayou.Storage;
 using Bayou.Unit.Grains.Consumers;
 using Xunit;
@@ -8,16 +9,20 @@ using Xunit;
 namespace Bayou.Unit.Replication;
 
 /// <summary>Work that a replica worker leaves to the thread which brings a task.</summary>
-public sealed class ReplicaWorkerTests : IReplicaScheduler
+public sealed class ReplicaWorkerTests : IReplicaScheduler, IPeerNetwork
 {
+    private static readonly SiloNumber Other = new(2);
+
     private readonly ReplicaWorker _worker;
     private int _scheduledCount;
+    private int _frameCount;
 
     public ReplicaWorkerTests()
     {
-        var peers = new PeerDirectory(new PeerDirectory.ClusterSnapshot("a", Guid.Empty, new SiloStart(1, 0)));
+        var peers = new PeerDirectory(new PeerDirectory.ClusterSnapshot("a", Guid.Empty, new SiloStart(1, 0))
+            .With([KeyValuePair.Create(Other, new PeerIdentity("b", Guid.Empty))], Other));
         _worker =
-            new ReplicaWorker(0, this, new Outbox(peers, new PeerLiveness(TimeSpan.FromMilliseconds(500)), NoPeers.Instance),
+            new ReplicaWorker(0, this, new Outbox(peers, new PeerLiveness(TimeSpan.FromMilliseconds(500)), this),
                 static exception => Assert.Fail($"{exception}"));
     }
 
@@ -89,6 +94,22 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler
         ((IThreadPoolWorkItem)_worker).Execute();
         Assert.Equal((10_000, 1), (ran, _scheduledCount));
     }
+
+    [Fact]
+    public void ItemForAnotherSilo_LeavesWithTheRoundThatSendsIt_OrElseStartsOne()
+    {
+        _worker.Enqueue(new WorkerAction(worker => worker.Send(Other, PeerLane.Append, FrameItem.Command, new Command())));
+        _worker.Enqueue(new WorkerAction(worker => worker.Send(Other, PeerLane.Append, FrameItem.Command, new Command())));
+        _worker.Run();
+        Assert.Equal((1, 0), (_frameCount, _scheduledCount));
+
+        _worker.Send(Other, PeerLane.Append, FrameItem.Command, new Command());
+        Assert.Equal((1, 1), (_frameCount, _scheduledCount));
+        ((IThreadPoolWorkItem)_worker).Execute();
+        Assert.Equal(2, _frameCount);
+    }
+
+    void IPeerNetwork.Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame) => _frameCount++;
 
     void IReplicaScheduler.Schedule(IThreadPoolWorkItem worker) => _scheduledCount++;
 

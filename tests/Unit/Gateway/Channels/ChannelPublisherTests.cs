@@ -42,6 +42,28 @@ public sealed class ChannelPublisherTests
         Assert.Equal(2, client.AckCount);
     }
 
+    [Theory]
+    [InlineData(3, 3)]
+    [InlineData(100, 12)]
+    public void WaitingPublishers_ShareCalls_WhenTheyAreMany(int publishers, int calls)
+    {
+        var (channel, client) = (new PatientChannel(), new StalledClient());
+        client.GoOn.Set();
+        var publisher = NewPublisher(channel, client);
+        for (var i = 0; i < publishers; i++)
+        {
+            Send(publisher, $"{i}");
+        }
+
+        // No publish follows, so the answers have to bring the last ones on their way.
+        for (var i = 0; i < channel.Calls.Count; i++)
+        {
+            channel.Calls[i].SetResult(new PublishResult(1, null));
+        }
+
+        Assert.Equal((publishers, calls), (client.AckCount, channel.Calls.Count));
+    }
+
     [Fact]
     public void CallThatFailsAtOnce_IsAnswered_AndSoAreThoseAfterIt()
     {
@@ -190,6 +212,30 @@ public sealed class ChannelPublisherTests
         public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
 
         public Task<PublishResult> Enqueue(BatchBytes batch) => Task.FromResult(new PublishResult(_next++, null));
+
+        public void Run()
+        {
+        }
+    }
+
+    /// <summary>A channel whose calls all wait for the test.</summary>
+    private sealed class PatientChannel : IChannelPorts, IChannelPort
+    {
+        public List<TaskCompletionSource<PublishResult>> Calls { get; } = [];
+
+        public IChannelPort Find(ChannelName channel) => this;
+
+        public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
+
+        public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => false;
+
+        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
+
+        public Task<PublishResult> Enqueue(BatchBytes batch)
+        {
+            Calls.Add(new TaskCompletionSource<PublishResult>());
+            return Calls[^1].Task;
+        }
 
         public void Run()
         {

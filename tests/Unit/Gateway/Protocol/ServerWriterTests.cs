@@ -23,6 +23,18 @@ public sealed class ServerWriterTests
     public void HeadersForAClientWithoutThem_AreLeftOut() =>
         Assert.Equal("MSG a 7 r 3\r\nabc\r\n", Write(WithHeaders(), "3", withHeaders: false));
 
+    [Fact]
+    public void PartsOfAnyLength_AreWrittenWhole()
+    {
+        for (var length = 1; length <= 70; length++)
+        {
+            var text = string.Concat(Enumerable.Range('0', length).Select(static code => (char)code));
+            var bytes = Encoding.Latin1.GetBytes(text);
+            var message = new PublishedMessage { Subject = bytes, ReplyTo = bytes, Payload = bytes };
+            Assert.Equal($"MSG {text} 7 {text} {length}\r\n{text}\r\n", Write(message, $"{length}", withHeaders: false));
+        }
+    }
+
     private static PublishedMessage WithHeaders() => new()
     {
         Subject = "a"u8,
