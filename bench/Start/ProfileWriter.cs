@@ -1,5 +1,8 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Reflection.Metadata;
+using System.Reflection.Metadata.Ecma335;
+using System.Reflection.PortableExecutable;
 using System.Security;
 
 namespace Bayou.Start;
@@ -13,6 +16,10 @@ internal static class ProfileWriter
     /// <summary>Stands for any class in code that all of them share. A profile names such code by one of them.</summary>
     private static readonly Type AnyClass = typeof(object).Assembly.GetType("System.__Canon", throwOnError: true)!;
 
+    /// <summary>Bytes of the code that names one method: <c>ldtoken</c>, its token, <c>pop</c>.</summary>
+    private const int EntryBytes = 6;
+
+    /// <summary>Adds methods to a profile, or begins one.</summary>
     /// <returns>How many there are.</returns>
     public static string Write(string path, IEnumerable<MethodBase> methods)
     {
@@ -20,18 +27,22 @@ internal static class ProfileWriter
         var module = assembly.DefineDynamicModule("Start");
         var group = Define(module, "Group");
         var code = group.GetILGenerator();
-        var written = 0;
+        var written = new HashSet<MethodBase>();
         var leftOut = 0;
-        foreach (var method in methods)
+        foreach (var method in methods.ToList().Concat(File.Exists(path) ? Read(path) : []))
         {
             try
             {
                 var made = MakeExact(method);
+                if (!written.Add(made))
+                {
+                    continue;
+                }
+
                 code.Emit(
                     OpCodes.Ldtoken,
                     made is ConstructorInfo constructor ? module.GetMethodMetadataToken(constructor) : module.GetMethodMetadataToken((MethodInfo)made));
                 code.Emit(OpCodes.Pop);
-                written++;
             }
             catch (Exception exception) when (exception is ArgumentException or TypeLoadException or VerificationException)
             {
@@ -47,8 +58,34 @@ internal static class ProfileWriter
         code.Emit(OpCodes.Pop);
         code.Emit(OpCodes.Ret);
         module.CreateGlobalFunctions();
-        assembly.Save(path);
-        return $"{path}: {written} methods, {leftOut} left out";
+        using var image = new MemoryStream();
+        assembly.Save(image);
+        File.WriteAllBytes(path, MendTypeInitializers(image.ToArray()));
+        return $"{path}: {written.Count} methods, {leftOut} left out";
+    }
+
+    /// <summary>The builder gives a static constructor the signature of one for an instance, under which it is not found. This gives it the group's.</summary>
+    private static byte[] MendTypeInitializers(byte[] image)
+    {
+        using var file = new PEReader(new MemoryStream(image));
+        var metadata = file.GetMetadataReader();
+        var signature = BitConverter.GetBytes(MetadataTokens.GetHeapOffset(metadata.GetMethodDefinition(metadata.MethodDefinitions.First()).Signature));
+        var (rowBytes, indexBytes) = (metadata.GetTableRowSize(TableIndex.MemberRef), metadata.GetHeapSize(HeapIndex.Blob) > ushort.MaxValue ? 4 : 2);
+        var table = file.PEHeaders.MetadataStartOffset + metadata.GetTableMetadataOffset(TableIndex.MemberRef);
+        foreach (var member in metadata.MemberReferences.Where(member => metadata.GetString(metadata.GetMemberReference(member).Name) == ".cctor"))
+        {
+            // The signature is the last column, and rows count from 1.
+            signature.AsSpan(0, indexBytes).CopyTo(image.AsSpan(table + (MetadataTokens.GetRowNumber(member) * rowBytes) - indexBytes));
+        }
+
+        return image;
+    }
+
+    private static IEnumerable<MethodBase> Read(string path)
+    {
+        var module = Assembly.Load(File.ReadAllBytes(path)).ManifestModule;
+        var code = module.GetMethod("Group")!.GetMethodBody()!.GetILAsByteArray()!;
+        return code[..^1].Chunk(EntryBytes).Select(entry => module.ResolveMethod(BitConverter.ToInt32(entry, 1))!);
     }
 
     private static MethodBuilder Define(ModuleBuilder module, string name) =>

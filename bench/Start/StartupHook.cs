@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Bayou.Start;
 
-/// <summary>Records in a server that has this assembly in <c>DOTNET_STARTUP_HOOKS</c>, and writes to the file in <c>START_PROFILE</c> when it ends.</summary>
+/// <summary>Records in a server that has this assembly in <c>DOTNET_STARTUP_HOOKS</c>, and adds to the file in <c>START_PROFILE</c> when it ends.</summary>
 [SuppressMessage("Design", "MA0047", Justification = "The runtime looks for this class outside of all namespaces.")]
 internal static class StartupHook
 {
