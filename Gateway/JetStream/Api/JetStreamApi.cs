@@ -107,8 +107,8 @@ internal sealed partial class JetStreamApi
     public ApiCounts Counts { get; }
 
     /// <summary>
-    /// Whether an ack in the short form is for this JetStream. In a super-cluster, a server that has yet to join has made its subject, unless a leaf or
-    /// another cluster can have.
+    /// Whether an ack in the short form, which names no domain, is for this JetStream. In a super-cluster such acks belong to deliveries of a server that
+    /// had not joined yet. They are taken only if no leaf and no other JetStream could have sent that delivery.
     /// </summary>
     private bool TakesShortAcks => !Receivers.IsAlwaysLong
         && (_domain is null || SuperCluster is null || (!_router.HasLeaves && !SuperCluster.Calls.MeetsOtherJetStream));

@@ -64,7 +64,7 @@ internal static class LineWriter
         return position + bytes.Length;
     }
 
-    /// <summary>Copies bytes that fill one or two <typeparamref name="T"/>, as a first and a last one that may overlap. The target has the same length.</summary>
+    /// <summary>Copies bytes that fill one or two <typeparamref name="T"/>, as a first and a last one that may overlap, to a target as long.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void CopyEnds<T>(ReadOnlySpan<byte> bytes, Span<byte> target)
         where T : unmanaged
