@@ -63,6 +63,9 @@ public sealed partial class ChannelPublisher(
     private ulong _nextNumber = 1;
     private int _publishesUnderWay;
 
+    /// <summary>Batches under way that are being sent again.</summary>
+    private int _resendCount;
+
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
 
@@ -89,6 +92,13 @@ public sealed partial class ChannelPublisher(
     private bool IsStuckForLines => _isRefused || Waited >= LongestLineHold;
 
     private TimeSpan Waited => Volatile.Read(ref _waitingSince) is var since and not 0 ? channels.Time.GetElapsedTime(since) : TimeSpan.Zero;
+
+    /// <summary>
+    /// Under the gate: whether the open batch waits for more publishes. Not behind a batch that looks for a leader, whose time would come on top of its own.
+    /// And not with a publish whose sender waits for nothing, since its next request would overtake it.
+    /// </summary>
+    private bool IsGathering => _underWay.Count > 1 && _open.Count * GatherFactor < _publishesUnderWay && _open.Length < TargetBatchBytes / 4
+        && _open.AreAllAwaited && Volatile.Read(ref _resendCount) == 0;
 
     /// <summary>Completes when the publishes that were added so far are answered, or the channel has stopped making progress.</summary>
     public async Task WhenLineMayGoOnAsync()
@@ -257,7 +267,7 @@ public sealed partial class ChannelPublisher(
             return true;
         }
 
-        if (_open.Count == 0 || (_underWay.Count > 1 && _open.Count * GatherFactor < _publishesUnderWay && _open.Length < TargetBatchBytes / 4))
+        if (_open.Count == 0 || IsGathering)
         {
             return false;
         }
@@ -283,7 +293,10 @@ public sealed partial class ChannelPublisher(
 
         if (result.Retry != PublishRetry.No)
         {
+            Interlocked.Increment(ref _resendCount);
+            Send();
             result = await channels.AppendAgainAsync(channel, result, () => SendAgain(batch));
+            Interlocked.Decrement(ref _resendCount);
         }
 
         lock (_answering)

@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Unit.Gateway.Stan;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Channels;
@@ -62,6 +63,33 @@ public sealed class ChannelPublisherTests
         }
 
         Assert.Equal((publishers, calls), (client.AckCount, channel.Calls.Count));
+    }
+
+    [Fact]
+    public void PublishWithoutAnAck_WaitsForNoOthers()
+    {
+        var channel = new PatientChannel();
+        var publisher = NewPublisher(channel, new StalledClient());
+        Array.ForEach(["1", "2", "3", "4"], guid => Send(publisher, guid));
+        Assert.Equal(3, channel.Calls.Count);
+        Add(publisher, "5", ackInbox: "");
+        publisher.Send();
+        Add(publisher, "6", ackInbox: "");
+        publisher.Send();
+        Assert.Equal(5, channel.Calls.Count);
+    }
+
+    [Fact]
+    public void Publishes_DoNotWaitBehindABatchThatLooksForALeader()
+    {
+        var channel = new PatientChannel();
+        var publisher = NewPublisher(channel, new StalledClient(), time: new FakeTimeProvider());
+        Array.ForEach(["1", "2", "3", "4"], guid => Send(publisher, guid));
+        Assert.Equal(3, channel.Calls.Count);
+        channel.Calls[0].SetResult(PublishResult.Absent);
+        Assert.Equal(4, channel.Calls.Count);
+        Send(publisher, "5");
+        Assert.Equal(5, channel.Calls.Count);
     }
 
     [Fact]
@@ -133,12 +161,12 @@ public sealed class ChannelPublisherTests
 
     private static PublishBacklog NewBacklog() => new(TimeProvider.System, NullLogger.Instance);
 
-    private static ChannelPublisher NewPublisher(IChannelPorts channels, StalledClient client, string name = "foo")
+    private static ChannelPublisher NewPublisher(IChannelPorts channels, StalledClient client, string name = "foo", TimeProvider? time = null)
     {
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         return new ChannelPublisher(
-            new ChannelName(name), ClientOf(channels), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
+            new ChannelName(name), ClientOf(channels, time), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
             RecordEncryption.None);
     }
 
@@ -148,11 +176,11 @@ public sealed class ChannelPublisherTests
         publisher.Send();
     }
 
-    private static void Add(ChannelPublisher publisher, string guid, StreamingConnection? sender = null)
+    private static void Add(ChannelPublisher publisher, string guid, StreamingConnection? sender = null, string ackInbox = "_INBOX.acks")
     {
         byte[] payload = [2 << 3 | 2, (byte)guid.Length, .. System.Text.Encoding.ASCII.GetBytes(guid)];
         Assert.True(PubMsg.TryRead(payload, out var publish));
-        Assert.True(publisher.TryAdd(sender ?? new StreamingConnection(), publish.Message, "_INBOX.acks"u8));
+        Assert.True(publisher.TryAdd(sender ?? new StreamingConnection(), publish.Message, System.Text.Encoding.ASCII.GetBytes(ackInbox)));
     }
 
     /// <summary>A channel whose first call waits for the test, and whose later calls return at once.</summary>
