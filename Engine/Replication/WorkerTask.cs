@@ -1,5 +1,4 @@
 using Bayou.Links;
-using Bayou.Records;
 using Bayou.Replication.Peers;
 using Google.Protobuf;
 
