@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Sends the publishes of all this gateway's clients to one channel. Publishes that arrive while many are under way form the next batch; no timer delays a
+/// Sends the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
 /// batch. Calls leave in order and their answers are passed on in order, so the pub acks of a channel come in the order of its publishes.
 /// </summary>
 public sealed partial class ChannelPublisher(
@@ -29,12 +29,6 @@ public sealed partial class ChannelPublisher(
     /// their order.
     /// </summary>
     private const int Window = 16;
-
-    /// <summary>
-    /// A small batch waits while more than this many times its publishes are under way, and grows meanwhile. Three waiting publishers each get a
-    /// call at once; a hundred share a few calls, since a call costs every replica much more than a message does.
-    /// </summary>
-    private const int GatherFactor = 2;
 
     /// <summary>A batch is closed at this size: large enough to fill a call, small enough to stay off the large object heap.</summary>
     private const int TargetBatchBytes = 64 * 1024;
@@ -61,10 +55,6 @@ public sealed partial class ChannelPublisher(
     private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
-    private int _publishesUnderWay;
-
-    /// <summary>Batches under way that are being sent again.</summary>
-    private int _resendCount;
 
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
@@ -92,13 +82,6 @@ public sealed partial class ChannelPublisher(
     private bool IsStuckForLines => _isRefused || Waited >= LongestLineHold;
 
     private TimeSpan Waited => Volatile.Read(ref _waitingSince) is var since and not 0 ? channels.Time.GetElapsedTime(since) : TimeSpan.Zero;
-
-    /// <summary>
-    /// Under the gate: whether the open batch waits for more publishes. Not behind a batch that looks for a leader, whose time would come on top of its own.
-    /// And not with a publish whose sender waits for nothing, since its next request would overtake it.
-    /// </summary>
-    private bool IsGathering => _underWay.Count > 1 && _open.Count * GatherFactor < _publishesUnderWay && _open.Length < TargetBatchBytes / 4
-        && _open.AreAllAwaited && Volatile.Read(ref _resendCount) == 0;
 
     /// <summary>Completes when the publishes that were added so far are answered, or the channel has stopped making progress.</summary>
     public async Task WhenLineMayGoOnAsync()
@@ -254,7 +237,6 @@ public sealed partial class ChannelPublisher(
 
             var bytes = new BatchBytes(batch.Build(_producerId, _nextNumber++, ahead: _underWay.Count));
             _underWay.Enqueue(batch);
-            _publishesUnderWay += batch.PublishCount;
             call = _route.Append(bytes);
             return true;
         }
@@ -267,7 +249,7 @@ public sealed partial class ChannelPublisher(
             return true;
         }
 
-        if (_open.Count == 0 || IsGathering)
+        if (_open.Count == 0)
         {
             return false;
         }
@@ -293,10 +275,7 @@ public sealed partial class ChannelPublisher(
 
         if (result.Retry != PublishRetry.No)
         {
-            Interlocked.Increment(ref _resendCount);
-            Send();
             result = await channels.AppendAgainAsync(channel, result, () => SendAgain(batch));
-            Interlocked.Decrement(ref _resendCount);
         }
 
         lock (_answering)
@@ -342,7 +321,6 @@ public sealed partial class ChannelPublisher(
             if (_underWay.TryPeek(out batch!) && batch.Result is not null)
             {
                 _underWay.Dequeue();
-                _publishesUnderWay -= batch.PublishCount;
                 _answered?.SetResult();
                 _answered = null;
                 Volatile.Write(ref _waitingSince, _underWay.Count == 0 ? 0 : channels.Time.GetTimestamp());

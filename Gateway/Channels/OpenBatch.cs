@@ -23,10 +23,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
     public int Length => _records.Length;
 
     /// <summary>Number of publishes in the batch, whether it is open or sent.</summary>
-    public int PublishCount { get; private set; }
-
-    /// <summary>Whether each publish asks for an ack.</summary>
-    public bool AreAllAwaited { get; private set; } = true;
+    public int PublishCount => _senders.Sum(static sender => sender.Count);
 
     /// <summary>Senders in the order of the publishes; a sender may appear more than once.</summary>
     public IReadOnlyList<Sender> Senders => _senders;
@@ -48,8 +45,6 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
         _records.Add(message);
         AddAck(ackInbox, message.MessageId);
         Cost += message.Cost;
-        PublishCount++;
-        AreAllAwaited &= !ackInbox.IsEmpty;
         if (_senders.Count > 0 && _senders[^1] is var last && last.Connection == sender)
         {
             _senders[^1] = new Sender(sender, last.Count + 1, last.Cost + message.Cost);
@@ -121,8 +116,6 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
 
         _senders.Clear();
         Cost = 0;
-        PublishCount = 0;
-        AreAllAwaited = true;
         _ackBytes = 0;
         _sent = default;
         Result = null;

@@ -9,7 +9,6 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Unit.Gateway.Stan;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Channels;
@@ -41,55 +40,6 @@ public sealed class ChannelPublisherTests
 
         await Task.WhenAll(passingOn, sending).WaitAsync(Timeout, TestContext.Current.CancellationToken);
         Assert.Equal(2, client.AckCount);
-    }
-
-    [Theory]
-    [InlineData(3, 3)]
-    [InlineData(100, 12)]
-    public void WaitingPublishers_ShareCalls_WhenTheyAreMany(int publishers, int calls)
-    {
-        var (channel, client) = (new PatientChannel(), new StalledClient());
-        client.GoOn.Set();
-        var publisher = NewPublisher(channel, client);
-        for (var i = 0; i < publishers; i++)
-        {
-            Send(publisher, $"{i}");
-        }
-
-        // No publish follows, so the answers have to bring the last ones on their way.
-        for (var i = 0; i < channel.Calls.Count; i++)
-        {
-            channel.Calls[i].SetResult(new PublishResult(1, null));
-        }
-
-        Assert.Equal((publishers, calls), (client.AckCount, channel.Calls.Count));
-    }
-
-    [Fact]
-    public void PublishWithoutAnAck_WaitsForNoOthers()
-    {
-        var channel = new PatientChannel();
-        var publisher = NewPublisher(channel, new StalledClient());
-        Array.ForEach(["1", "2", "3", "4"], guid => Send(publisher, guid));
-        Assert.Equal(3, channel.Calls.Count);
-        Add(publisher, "5", ackInbox: "");
-        publisher.Send();
-        Add(publisher, "6", ackInbox: "");
-        publisher.Send();
-        Assert.Equal(5, channel.Calls.Count);
-    }
-
-    [Fact]
-    public void Publishes_DoNotWaitBehindABatchThatLooksForALeader()
-    {
-        var channel = new PatientChannel();
-        var publisher = NewPublisher(channel, new StalledClient(), time: new FakeTimeProvider());
-        Array.ForEach(["1", "2", "3", "4"], guid => Send(publisher, guid));
-        Assert.Equal(3, channel.Calls.Count);
-        channel.Calls[0].SetResult(PublishResult.Absent);
-        Assert.Equal(4, channel.Calls.Count);
-        Send(publisher, "5");
-        Assert.Equal(5, channel.Calls.Count);
     }
 
     [Fact]
@@ -161,12 +111,12 @@ public sealed class ChannelPublisherTests
 
     private static PublishBacklog NewBacklog() => new(TimeProvider.System, NullLogger.Instance);
 
-    private static ChannelPublisher NewPublisher(IChannelPorts channels, StalledClient client, string name = "foo", TimeProvider? time = null)
+    private static ChannelPublisher NewPublisher(IChannelPorts channels, StalledClient client, string name = "foo")
     {
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         return new ChannelPublisher(
-            new ChannelName(name), ClientOf(channels, time), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
+            new ChannelName(name), ClientOf(channels), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
             RecordEncryption.None);
     }
 
@@ -176,11 +126,11 @@ public sealed class ChannelPublisherTests
         publisher.Send();
     }
 
-    private static void Add(ChannelPublisher publisher, string guid, StreamingConnection? sender = null, string ackInbox = "_INBOX.acks")
+    private static void Add(ChannelPublisher publisher, string guid, StreamingConnection? sender = null)
     {
         byte[] payload = [2 << 3 | 2, (byte)guid.Length, .. System.Text.Encoding.ASCII.GetBytes(guid)];
         Assert.True(PubMsg.TryRead(payload, out var publish));
-        Assert.True(publisher.TryAdd(sender ?? new StreamingConnection(), publish.Message, System.Text.Encoding.ASCII.GetBytes(ackInbox)));
+        Assert.True(publisher.TryAdd(sender ?? new StreamingConnection(), publish.Message, "_INBOX.acks"u8));
     }
 
     /// <summary>A channel whose first call waits for the test, and whose later calls return at once.</summary>
@@ -240,30 +190,6 @@ public sealed class ChannelPublisherTests
         public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
 
         public Task<PublishResult> Enqueue(BatchBytes batch) => Task.FromResult(new PublishResult(_next++, null));
-
-        public void Run()
-        {
-        }
-    }
-
-    /// <summary>A channel whose calls all wait for the test.</summary>
-    private sealed class PatientChannel : IChannelPorts, IChannelPort
-    {
-        public List<TaskCompletionSource<PublishResult>> Calls { get; } = [];
-
-        public IChannelPort Find(ChannelName channel) => this;
-
-        public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
-
-        public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => false;
-
-        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
-
-        public Task<PublishResult> Enqueue(BatchBytes batch)
-        {
-            Calls.Add(new TaskCompletionSource<PublishResult>());
-            return Calls[^1].Task;
-        }
 
         public void Run()
         {
