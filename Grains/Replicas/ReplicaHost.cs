@@ -529,11 +529,6 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// </summary>
     private void OnBatchCompleted(bool mayLinger)
     {
-        if (mayLinger)
-        {
-            _sealTimer.Change(SealDelay, Timeout.InfiniteTimeSpan);
-        }
-
         foreach (var worker in _workers)
         {
             if (mayLinger)
@@ -544,6 +539,12 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             {
                 worker.Schedule();
             }
+        }
+
+        // After the answers, which clients wait for.
+        if (mayLinger)
+        {
+            _sealTimer.Change(SealDelay, Timeout.InfiniteTimeSpan);
         }
     }
 
