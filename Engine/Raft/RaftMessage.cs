@@ -63,6 +63,11 @@ public readonly record struct RaftMessage
     /// <summary>Whether a vote is asked for on behalf of the leader that hands over, and so overrides its lease.</summary>
     public bool IsTransfer { get; init; }
 
+    /// <summary>
+    /// Whether an append only tells the commit index, so that a follower which accepts it need not answer. Released servers ignore this, and answer.
+    /// </summary>
+    public bool IsCommitNotice { get; init; }
+
     /// <summary>The entries to append or to apply.</summary>
     public ReadOnlyMemory<Entry> Entries { get; init; }
 

@@ -73,7 +73,7 @@ public sealed partial class RaftNode
         if (message.Index < _log.Committed)
         {
             // An old or repeated message. Committed entries match the leader's log for certain, so answer with our commit index.
-            Acknowledge(message.From, _log.Committed, message.Commit);
+            Accept(message, _log.Committed);
             return;
         }
 
@@ -88,7 +88,16 @@ public sealed partial class RaftNode
         // Only what this message covers is known to match; our log may go on with entries of another leader.
         var lastCovered = message.Index + (ulong)message.Entries.Length;
         _log.CommitTo(Math.Min(message.Commit, lastCovered));
-        Acknowledge(message.From, lastCovered, message.Commit);
+        Accept(message, lastCovered);
+    }
+
+    private void Accept(in RaftMessage append, ulong index)
+    {
+        // Under NoVote a new commit index lets this replica acknowledge more than before.
+        if (!append.IsCommitNotice || VoteRestriction.IsNoVote)
+        {
+            Acknowledge(append.From, index, append.Commit);
+        }
     }
 
     /// <summary>Drops a suffix only where an entry contradicts ours: a shorter old message must not shorten the log (§5.3).</summary>

@@ -126,20 +126,15 @@ public sealed partial class RaftNode
         if (TryCommit())
         {
             ReleaseDeferredReads();
-            BroadcastAppend();
+            BroadcastCommit();
         }
         else if (follower.Id != Id && follower.CanLearnCommit(_log.Committed))
         {
-            TrySendAppend(follower, isSentEmpty: true);
+            SendCommit(follower);
         }
 
-        if (follower.Id != Id)
-        {
-            // The answer made room in the window.
-            while (TrySendAppend(follower, isSentEmpty: false))
-            {
-            }
-        }
+        // The answer made room in the window.
+        SendEntries(follower);
 
         if (follower.Id == TransferTarget && follower.MatchIndex == LastIndex)
         {

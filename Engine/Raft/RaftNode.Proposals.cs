@@ -41,7 +41,15 @@ public sealed partial class RaftNode
         _uncommittedBytes += bytes;
         var first = LastIndex + 1;
         AppendOwn(batch);
-        BroadcastAppend();
+        if (_options.CoalesceMessages)
+        {
+            _hasUnsentProposals = true;
+        }
+        else
+        {
+            BroadcastAppend();
+        }
+
         return new ProposeResult(ProposeOutcome.Accepted, first, Term);
     }
 

@@ -51,6 +51,7 @@ public sealed partial class RaftNode
             throw new InvalidOperationException("The previous Ready must be passed to Advance first.");
         }
 
+        BroadcastProposals();
         CheckStillAwake();
         var hardState = CurrentHardState;
         var softState = CurrentSoftState;
@@ -249,6 +250,11 @@ public sealed partial class RaftNode
         LeaveJointIfDue();
     }
 
+    /// <summary>Whether an acknowledgement says all that an earlier one does.</summary>
+    private static bool Supersedes(in RaftMessage later, in RaftMessage earlier) =>
+        later is { Kind: MessageKind.AppendResponse, IsRejected: false } && earlier is { Kind: MessageKind.AppendResponse, IsRejected: false }
+        && later.To == earlier.To && later.Term == earlier.Term && later.Index >= earlier.Index;
+
     /// <summary>Puts a message into the next Ready. Vote and append responses are held back until the append is durable.</summary>
     private void Send(RaftMessage message)
     {
@@ -260,7 +266,11 @@ public sealed partial class RaftNode
 
         var term = isVoting || CarriesNoTerm(message.Kind) ? message.Term : Term;
         message = message with { From = message.From == 0 ? Id : message.From, Term = term };
-        if (message.Kind is MessageKind.AppendResponse or MessageKind.VoteResponse or MessageKind.PreVoteResponse)
+        if (_options.CoalesceMessages && _messagesAfterAppend.Count > 0 && Supersedes(message, _messagesAfterAppend[^1]))
+        {
+            _messagesAfterAppend[^1] = message;
+        }
+        else if (message.Kind is MessageKind.AppendResponse or MessageKind.VoteResponse or MessageKind.PreVoteResponse)
         {
             _messagesAfterAppend.Add(message);
         }

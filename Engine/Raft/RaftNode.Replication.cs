@@ -6,6 +6,9 @@ namespace Bayou.Raft;
 // What the leader sends: appends, snapshots and heartbeats.
 public sealed partial class RaftNode
 {
+    /// <summary>Whether entries were proposed that the next <see cref="Ready"/> is to send.</summary>
+    private bool _hasUnsentProposals;
+
     /// <summary>A replica could not be reached: messages to it were probably lost.</summary>
     public void ReportUnreachable(ulong replica)
     {
@@ -64,6 +67,54 @@ public sealed partial class RaftNode
         }
     }
 
+    /// <summary>Sends all that was proposed since the last <see cref="Ready"/>, in as few appends as hold it.</summary>
+    private void BroadcastProposals()
+    {
+        if (_hasUnsentProposals && Role == RaftRole.Leader)
+        {
+            foreach (var member in _progress.Members)
+            {
+                SendEntries(member);
+            }
+        }
+
+        _hasUnsentProposals = false;
+    }
+
+    private void BroadcastCommit()
+    {
+        foreach (var member in _progress.Members)
+        {
+            if (member.Id != Id)
+            {
+                SendCommit(member);
+            }
+        }
+    }
+
+    /// <summary>Tells a follower the commit index, together with entries if it lacks some.</summary>
+    private void SendCommit(Progress follower)
+    {
+        // A probe needs its answer. And a change of members may end this leader or remove this follower, so that no later append is certain.
+        if (!_options.CoalesceMessages || follower.State != ProgressState.Replicate || HasPendingConfChange)
+        {
+            TrySendAppend(follower, isSentEmpty: true);
+        }
+        else
+        {
+            // While entries are uncommitted, their commit will tell this one too. Should it not come, the next heartbeat does.
+            TrySendAppend(follower, isSentEmpty: _log.Committed == LastIndex, isCommitNotice: true);
+        }
+    }
+
+    /// <summary>Sends a follower the entries that it lacks, as far as its window allows.</summary>
+    private void SendEntries(Progress member)
+    {
+        while (member.Id != Id && TrySendAppend(member, isSentEmpty: false))
+        {
+        }
+    }
+
     private void BroadcastHeartbeat()
     {
         foreach (var member in _progress.Members)
@@ -88,9 +139,9 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Sends what the follower lacks as far as its window allows, or nothing. An append without entries still tells the commit index;
-    /// it is sent only if <paramref name="isSentEmpty"/>. True if a message went out.
+    /// it is sent only if <paramref name="isSentEmpty"/>, and asks for no answer if <paramref name="isCommitNotice"/>. True if a message went out.
     /// </summary>
-    private bool TrySendAppend(Progress follower, bool isSentEmpty)
+    private bool TrySendAppend(Progress follower, bool isSentEmpty, bool isCommitNotice = false)
     {
         if (follower.IsPaused)
         {
@@ -125,6 +176,7 @@ public sealed partial class RaftNode
             LogTerm = previousTerm,
             Entries = entries,
             Commit = _log.Committed,
+            IsCommitNotice = isCommitNotice && entries.IsEmpty,
         });
         follower.OnSent(entries.Length, RaftLog.DataBytesOf(entries.Span), _log.Committed);
         return true;

@@ -47,6 +47,12 @@ public sealed record RaftOptions
     /// </summary>
     public bool AsyncStorageWrites { get; init; } = true;
 
+    /// <summary>
+    /// Send fewer messages than etcd does: the proposals of one <see cref="Ready"/> share an append, its acknowledgements are merged, and the commit index
+    /// travels alone only when no later one will follow, and is not answered then.
+    /// </summary>
+    public bool CoalesceMessages { get; init; }
+
     /// <summary>How reads are confirmed.</summary>
     public ReadOnlyOption ReadOnlyOption { get; init; } = ReadOnlyOption.Safe;
 

@@ -304,6 +304,7 @@ internal sealed partial class AwakeReplica
             HeartbeatTicks = services.Options.HeartbeatTicks,
             Applied = position.AppliedIndex,
             Random = services.Random,
+            CoalesceMessages = true,
             MaxUncommittedBytes = 0,
             MaxEntriesBytesPerMessage = (ulong)services.Options.MaxAppendBytes,
             MaxApplyingBytes = 4 << 20,

@@ -7,7 +7,7 @@ namespace Bayou.Replication.Peers;
 /// <summary>
 /// Messages of consensus on the wire. Numbers are little endian.
 /// <code>
-///   0  u64 group           8  u8 kind   9  u8 flags (1 rejected, 2 transfer, 4 snapshot, 8 damaged)   10  u16 zero
+///   0  u64 group           8  u8 kind   9  u8 flags (1 rejected, 2 transfer, 4 snapshot, 8 damaged, 16 commit notice)   10  u16 zero
 ///  12  u32 number of entries
 ///  16  u64 from, to, term, log term, index, commit, reject hint, context
 ///  80  entries: u64 index, u64 term, u8 kind, u32 length, data
@@ -24,6 +24,7 @@ internal static class RaftMessageCodec
     private const byte TransferFlag = 2;
     private const byte SnapshotFlag = 4;
     private const byte DamagedFlag = 8;
+    private const byte CommitNoticeFlag = 16;
 
     public static int Measure(in RaftMessage message)
     {
@@ -45,7 +46,8 @@ internal static class RaftMessageCodec
         target[9] = (byte)((message.IsRejected ? RejectedFlag : 0)
             | (message.IsTransfer ? TransferFlag : 0)
             | (message.Snapshot is null ? 0 : SnapshotFlag)
-            | (message.IsDamaged ? DamagedFlag : 0));
+            | (message.IsDamaged ? DamagedFlag : 0)
+            | (message.IsCommitNotice ? CommitNoticeFlag : 0));
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], 0);
         BinaryPrimitives.WriteInt32LittleEndian(target[12..], message.Entries.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], message.From);
@@ -110,6 +112,7 @@ internal static class RaftMessageCodec
             IsRejected = (flags & RejectedFlag) != 0,
             IsTransfer = (flags & TransferFlag) != 0,
             IsDamaged = (flags & DamagedFlag) != 0,
+            IsCommitNotice = (flags & CommitNoticeFlag) != 0,
             Entries = ReadEntries(BinaryPrimitives.ReadInt32LittleEndian(span[12..]), ref rest),
             Snapshot = (flags & SnapshotFlag) != 0 ? ReadSnapshot(rest) : null,
         };

@@ -94,6 +94,7 @@ internal sealed class ChaosCluster
         MaxApplyingBytes = 300,
         MaxInflightMessages = _schedule.MaxInflightMessages,
         ForwardProposals = true,
+        CoalesceMessages = true,
         Random = new Random(_random.Next()),
         Observer = _oracle,
     };
