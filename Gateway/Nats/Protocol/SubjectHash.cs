@@ -29,7 +29,8 @@ internal static class SubjectHash
             hash = Mix(hash, b);
         }
 
-        return (uint)(hash ^ (hash >> 32));
+        // Tables use the low bits. Without this product, subjects that differ only near their end crowd into a quarter of the slots.
+        return (uint)((hash * Multiplier) >> 32);
     }
 
     private static ulong Mix(ulong hash, ulong value)

@@ -6,7 +6,8 @@ namespace Bayou.Gateway.Routing;
 /// <summary>
 /// The matches of the last few hundred subjects that one publisher used. Owned by one thread of control, so that a repeated
 /// subject costs a comparison, perhaps a hash, and touches nothing shared but the tree's generation number.
-/// Subjects that are used once, like reply inboxes and ack subjects, share the newest match that <see cref="MatchResult.HoldsFor"/> them.
+/// Subjects that are used once, like reply inboxes and ack subjects, share a match that <see cref="MatchResult.HoldsFor"/> them: the newest one, or
+/// that of a subject which differs only in its last token. So the answers to many clients, who take turns, do not search the tree either.
 /// </summary>
 internal sealed class MatchCache(bool isOfClient)
 {
@@ -54,16 +55,26 @@ internal sealed class MatchCache(bool isOfClient)
             return shared;
         }
 
+        var stemHash = SubjectHash.Compute(subject[..(subject.LastIndexOf(SubjectRules.Separator) + 1)]);
+        var sibling = SlotOf(slots, stemHash);
+        var isStemTaken = sibling.Generation == generation && sibling.Result is not null;
+        if (isStemTaken && sibling is { IsShared: true } && sibling.Hash == stemHash && sibling.Result!.HoldsFor(subject))
+        {
+            return sibling.Result;
+        }
+
         var fresh = new Slot { Hash = hash, Generation = generation, Result = isOfClient ? tree.MatchPublished(subject) : tree.Match(subject) };
-        if (isCurrent && slots.Length < MaxSlotCount)
+        var isShared = fresh.Result.OpenBytes > 0 && fresh.Result.Generation == generation && !(isOfClient && tree.HasMappings);
+        if ((isCurrent || (isShared && isStemTaken)) && slots.Length < MaxSlotCount)
         {
             slots = Grow(tree, slots);
         }
 
         SlotOf(slots, hash) = fresh;
-        if (fresh.Result.OpenBytes > 0 && fresh.Result.Generation == generation && !(isOfClient && tree.HasMappings))
+        if (isShared)
         {
             slots[^1] = fresh;
+            SlotOf(slots, stemHash) = fresh with { Hash = stemHash, IsShared = true };
         }
 
         return fresh.Result;
@@ -87,7 +98,9 @@ internal sealed class MatchCache(bool isOfClient)
 
     private struct Slot
     {
+        /// <summary>Of the subject; if <see cref="IsShared"/>, of the subject without its last token.</summary>
         public uint Hash;
+        public bool IsShared;
         public long Generation;
         public MatchResult? Result;
     }

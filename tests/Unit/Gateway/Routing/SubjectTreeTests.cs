@@ -83,6 +83,21 @@ public sealed class SubjectTreeTests
     }
 
     [Fact]
+    public void RepliesToInboxesInTurn_AreSeldomMatched()
+    {
+        const int clients = 20, rounds = 100;
+        var (router, cache) = (new SubjectRouter(), new MatchCache(isOfClient: false));
+        using var client = new FakeClient(router);
+        var inboxes = Enumerable.Range(0, clients).Select(i => client.Subscribe($"_INBOX.client{i}.*", $"{i}")).ToList();
+        for (var i = 0; i < clients * rounds; i++)
+        {
+            Assert.Equal([inboxes[i % clients]], cache.Get(router.Tree, Encoding.ASCII.GetBytes($"_INBOX.client{i % clients}.{i}")).Plain);
+        }
+
+        Assert.InRange(router.Tree.GetStatistics().MatchCount, clients, clients * rounds / 5);
+    }
+
+    [Fact]
     public void RemovedTwice_IsFalse()
     {
         var router = new SubjectRouter();
