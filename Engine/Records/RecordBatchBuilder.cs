@@ -12,7 +12,6 @@ namespace Bayou.Records;
 /// <param name="isKept">Whether the batches stay in this process, cached among their channel's newest batches.</param>
 public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept = true)
 {
-    private const int SmallestArray = 512;
     private const int LargestGuess = 80 * 1024;
     private const int SmallestPinnedArray = 32 * 1024;
 
@@ -170,7 +169,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     /// after a large one wastes little.
     /// </summary>
     private int NextCapacity() => _buffer.Length == 0
-        ? Math.Max(SmallestArray, Math.Min(_lastLength + (_lastLength / 8), LargestGuess))
+        ? Math.Min(_lastLength + (_lastLength / 8), LargestGuess)
         : _buffer.Length < LargestGuess ? Math.Min(_buffer.Length * 2, LargestGuess)
         : _buffer.Length + (_buffer.Length / 4);
 

@@ -41,10 +41,10 @@ internal sealed class ReadBarriers(ReplicaServices services)
     /// <summary>Releases the confirmed reads whose index is at most <paramref name="applied"/>.</summary>
     public void Release(ulong applied)
     {
-        foreach (var (number, barrier) in _waiting.Where(pair => pair.Value.Index is > 0 and var index && index <= applied).ToList())
+        // This runs several times for each write, and mostly nothing waits.
+        if (!IsEmpty)
         {
-            _waiting.Remove(number);
-            barrier.Pass();
+            ReleaseConfirmed(applied);
         }
     }
 
@@ -87,6 +87,15 @@ internal sealed class ReadBarriers(ReplicaServices services)
         }
 
         _waiting.Clear();
+    }
+
+    private void ReleaseConfirmed(ulong applied)
+    {
+        foreach (var (number, barrier) in _waiting.Where(pair => pair.Value.Index is > 0 and var index && index <= applied).ToList())
+        {
+            _waiting.Remove(number);
+            barrier.Pass();
+        }
     }
 }
 

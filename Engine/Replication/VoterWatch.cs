@@ -24,7 +24,13 @@ internal sealed class VoterWatch(RaftNode node, Replica replica, ReplicaServices
 
     private bool IsMajorityAlive(IReadOnlyList<ulong> voters)
     {
-        var dead = voters.Count(voter => voter != node.Id && IsDead(voter));
+        // A loop, since this runs for each proposal.
+        var dead = 0;
+        for (var i = 0; i < voters.Count; i++)
+        {
+            dead += voters[i] != node.Id && IsDead(voters[i]) ? 1 : 0;
+        }
+
         return voters.Count == 0 || voters.Count - dead > voters.Count / 2;
     }
 

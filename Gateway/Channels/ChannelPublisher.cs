@@ -275,7 +275,7 @@ public sealed partial class ChannelPublisher(
 
         if (result.Retry != PublishRetry.No)
         {
-            result = await channels.AppendAgainAsync(channel, result, () => SendAgain(batch));
+            result = await RetryAsync(batch, result);
         }
 
         lock (_answering)
@@ -298,6 +298,9 @@ public sealed partial class ChannelPublisher(
             onRefused(channel);
         }
     }
+
+    /// <summary>A method of its own, so that only a batch that is sent again pays for the closure.</summary>
+    private Task<PublishResult> RetryAsync(OpenBatch batch, PublishResult result) => channels.AppendAgainAsync(channel, result, () => SendAgain(batch));
 
     private ValueTask<PublishResult> SendAgain(OpenBatch batch)
     {

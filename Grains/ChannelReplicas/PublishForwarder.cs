@@ -29,16 +29,9 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     /// </summary>
     public bool TryForward(ChannelReplica channel, BatchBytes batch, [NotNullWhen(true)] out Task<PublishResult>? answer)
     {
-        answer = null;
         var leader = channel.RemoteLeader;
-        if (leader == SiloNumber.None)
-        {
-            return false;
-        }
-
-        (var request, answer) = _underWay.Add(() => channel.RemoteLeader != leader);
-        channel.Replica.Post(Sending(channel.Group, leader, request, batch.Bytes));
-        return true;
+        answer = leader == SiloNumber.None ? null : ForwardAsync(channel, leader, batch);
+        return answer is not null;
     }
 
     /// <summary>Offers a batch to one silo after the other, where this silo has no replica that knows the leader; null if none is alive. Any thread.</summary>
@@ -121,6 +114,13 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             Verdicts = VerdictCodec.Decode(answer.Verdicts.Span),
             IsUntaken = answer.IsUntaken,
         };
+
+    private Task<PublishResult> ForwardAsync(ChannelReplica channel, SiloNumber leader, BatchBytes batch)
+    {
+        var (request, answer) = _underWay.Add(() => channel.RemoteLeader != leader);
+        channel.Replica.Post(Sending(channel.Group, leader, request, batch.Bytes));
+        return answer;
+    }
 
     private static Sending Sending(GroupId group, SiloNumber target, ulong request, ReadOnlyMemory<byte> batch) => new(
         target, PeerLane.Append, ChannelFrames.Publish, new Publish { Group = group.Value, Request = request, Batch = UnsafeByteOperations.UnsafeWrap(batch) });

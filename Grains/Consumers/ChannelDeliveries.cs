@@ -141,11 +141,14 @@ internal sealed partial class ChannelDeliveries(
 
         state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
         var id = new SubscriptionId(channel.Group, number);
-        var executor = new SerialExecutor(services.Scheduler, exception => Fail(exception, id));
+        var onFailed = FailureOf(id);
+        var executor = new SerialExecutor(services.Scheduler, onFailed);
         var letters = channel.Policy.MaxDeliveries > 0 ? new DeadLetters(id, state, channel, channels, services, logger) : null;
-        return await executor.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
-            id, channel, state, ways, letters, executor, services.Time, exception => Fail(exception, id))));
+        return await executor.RunAsync(() => Task.FromResult(new SubscriptionDelivery(id, channel, state, ways, letters, executor, services.Time, onFailed)));
     }
+
+    /// <summary>Made here, since a closure of <see cref="OpenAsync"/> would keep the first state of the subscription alive.</summary>
+    private Action<Exception> FailureOf(SubscriptionId subscription) => exception => Fail(exception, subscription);
 
     /// <summary>Ends the deliveries although no other silo takes over; completes when all accepted acks are in the log. Any thread.</summary>
     public async Task EndAsync() => await await channel.Replica.QueryAsync(LeaveAsync);

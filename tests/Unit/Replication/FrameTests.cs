@@ -40,7 +40,7 @@ public sealed class FrameTests
     ];
 
     private static readonly Gen<RaftMessage> Messages = Gen.Select(
-        Gen.Int[0, Kinds.Length - 1], Gen.ULong.Array[8], Gen.Int[0, 7], Entries, Snapshots,
+        Gen.Int[0, Kinds.Length - 1], Gen.ULong.Array[8], Gen.Int[0, 15], Entries, Snapshots,
         static (kind, numbers, flags, entries, snapshot) => new RaftMessage
         {
             Kind = Kinds[kind],
@@ -55,6 +55,7 @@ public sealed class FrameTests
             IsRejected = (flags & 1) != 0,
             IsTransfer = (flags & 2) != 0,
             IsDamaged = (flags & 4) != 0,
+            IsCommitNotice = (flags & 8) != 0,
             Entries = entries,
             Snapshot = snapshot,
         });
