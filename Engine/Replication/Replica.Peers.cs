@@ -32,7 +32,8 @@ internal sealed partial class Replica
         }
     }
 
-    public void Send(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content) => _worker.Outbox.Add(target, lane, kind, content);
+    /// <inheritdoc cref="ReplicaWorker.Send"/>
+    public void Send(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content) => _worker.Send(target, lane, kind, content);
 
     public void OnChunk(Chunk chunk) => _driver?.OnChunk(chunk);
 

@@ -141,6 +141,6 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             }
         }
 
-        channel.Replica.Worker.Send(from, PeerLane.Append, ChannelFrames.PublishAnswer, Encode(publish.Request, result));
+        channel.Replica.Send(from, PeerLane.Append, ChannelFrames.PublishAnswer, Encode(publish.Request, result));
     }
 }
