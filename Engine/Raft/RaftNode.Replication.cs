@@ -92,20 +92,9 @@ public sealed partial class RaftNode
         }
     }
 
-    /// <summary>Tells a follower the commit index, together with entries if it lacks some.</summary>
-    private void SendCommit(Progress follower)
-    {
-        // A probe needs its answer. And a change of members may end this leader or remove this follower, so that no later append is certain.
-        if (!_options.CoalesceMessages || follower.State != ProgressState.Replicate || HasPendingConfChange)
-        {
-            TrySendAppend(follower, isSentEmpty: true);
-        }
-        else
-        {
-            // While entries are uncommitted, their commit will tell this one too. Should it not come, the next heartbeat does.
-            TrySendAppend(follower, isSentEmpty: _log.Committed == LastIndex, isCommitNotice: true);
-        }
-    }
+    /// <summary>Tells a follower the commit index, together with entries if it lacks some. Only a probe needs an answer to that.</summary>
+    private void SendCommit(Progress follower) =>
+        TrySendAppend(follower, isSentEmpty: true, isCommitNotice: _options.CoalesceMessages && follower.State == ProgressState.Replicate);
 
     /// <summary>Sends a follower the entries that it lacks, as far as its window allows.</summary>
     private void SendEntries(Progress member)

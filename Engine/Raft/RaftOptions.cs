@@ -48,8 +48,8 @@ public sealed record RaftOptions
     public bool AsyncStorageWrites { get; init; } = true;
 
     /// <summary>
-    /// Send fewer messages than etcd does: the proposals of one <see cref="Ready"/> share an append, its acknowledgements are merged, and the commit index
-    /// travels alone only when no later one will follow, and is not answered then.
+    /// Send fewer messages than etcd does: the proposals of one <see cref="Ready"/> share an append, its acknowledgements are merged, and an append that
+    /// only tells the commit index is not answered.
     /// </summary>
     public bool CoalesceMessages { get; init; }
 

@@ -1,5 +1,4 @@
 using Bayou.Raft;
-using Bayou.Raft.Membership;
 using Xunit;
 
 namespace Bayou.Unit.Raft;
@@ -52,22 +51,13 @@ public sealed class CoalescingTests
     }
 
     [Fact]
-    public void CommitBeforeTheEndOfTheLog_WaitsForTheNextCommitOrHeartbeat()
+    public void CommitBeforeTheEndOfTheLog_IsToldAtOnce()
     {
-        var (first, _) = (ProposeOne(), ProposeOne());
-        Assert.Empty(Leader.Receive(Follower.Receive(first).Single()));
-        Assert.Equal((2ul, 1ul), (Leader.Node.CommitIndex, Follower.Node.CommitIndex));
-        Follower.Receive(Leader.Tick(1).Single(static m => m.To == 2));
+        var (first, second) = (ProposeOne(), ProposeOne());
+        var answer = Follower.Receive(first).Single();
+        Follower.Receive(second);
+        Assert.Empty(Follower.Receive(Leader.Receive(answer).Single(static m => m.To == 2)));
         Assert.Equal(2ul, Follower.Node.CommitIndex);
-    }
-
-    [Fact]
-    public void CommitOfAChangeOfMembers_IsToldAtOnce()
-    {
-        Leader.Node.ProposeConfChange(ConfChange.Of(ConfChangeKind.Remove, 1));
-        var change = Leader.Work().Single(static m => m.To == 2);
-        ProposeOne();
-        Assert.Contains(Leader.Receive(Follower.Receive(change).Single()), static m => m is { To: 2, Commit: 2, IsCommitNotice: false });
     }
 
     [Fact]
