@@ -62,18 +62,25 @@ public sealed partial class ChannelReplica
         }
     }
 
-    private void PrepareTimers(ulong term, List<ReadOnlyMemory<byte>> commands)
+    /// <summary>Returns how many markers and copies the commands store.</summary>
+    private int PrepareTimers(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         var now = NowNanoseconds;
         var hasRoom = !_tail!.IsMirror && !_services.Store.IsNearlyFull && Quota?.TryTake(1) != false;
         if (_tail.Stream?.Timers is { } timers && !IsResting && timers.NextDue <= now && timers.Run(now, hasRoom) is { IsEmpty: false } batch)
         {
+            _ = RecordBatch.TryRead(batch, out var built);
+            var count = built.Count;
             Prepare(batch, term, now, commands, isOwn: true);
+            return count;
         }
-        else if (TakeRemoved() is { } removed)
+
+        if (TakeRemoved() is { } removed)
         {
             commands.Add(removed);
         }
+
+        return 0;
     }
 
     /// <summary>Ends a turn. After one that went well the next follows at once; after a failure the next tick tries again.</summary>
@@ -95,9 +102,14 @@ public sealed partial class ChannelReplica
     /// <summary>One turn of the timers. The messages are chosen when it is proposed, since only then is it known which entries precede it.</summary>
     private sealed class TimerTurn(ChannelReplica channel) : Proposal(channel._replica)
     {
+        private int _messages;
+
+        /// <summary>Publishes would wait behind a synced turn. One that a power cut takes is due again.</summary>
+        public override int? UnsyncedMessages => channel.MaySkipSync ? _messages : null;
+
         public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
         {
-            channel.PrepareTimers(term, commands);
+            _messages = channel.PrepareTimers(term, commands);
             if (commands.Count == 0)
             {
                 channel.EndTimerTurn(goesOn: true);

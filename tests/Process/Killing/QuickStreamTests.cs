@@ -1,5 +1,6 @@
 using System.Globalization;
 using Bayou.ProcessTests.Takeover;
+using Bayou.ProcessTests.Tracing;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -70,6 +71,37 @@ public sealed class QuickStreamTests
         await using var client = await ConnectAndCreateAsync(site);
         Assert.InRange(await CountSyncsAsync(site, client, "MEMORY"), Count, long.MaxValue);
         Assert.InRange(await CountSyncsAsync(site, client, "ASYNC"), Count, long.MaxValue);
+    }
+
+    [Fact]
+    public async Task Messages_expire_and_publishes_go_on_while_no_sync_ends()
+    {
+        using var site = new Site();
+        await using var server = await site.StartBayouAsync();
+        await using var client = await NatsConnection.ConnectAsync(site.Port);
+        await client.CreateStreamAsync(
+            "MEMORY", ""","storage":"memory","max_msgs_per_subject":1,"allow_msg_ttl":true,"subject_delete_marker_ttl":3600000000000""");
+        await client.CreateConsumerAsync("MEMORY", "watcher");
+        await client.StoreAsync("MEMORY.first", "opens the files");
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        client.Publish("$JS.API.CONSUMER.MSG.NEXT.MEMORY.watcher", "3"u8, inbox.Subject);
+        await inbox.NextAsync();
+
+        using var tracer = await Strace.HoldSyncsAsync(server.ProcessId);
+        try
+        {
+            await client.StoreAsync("MEMORY.a", "brief", "Nats-TTL: 1s");
+            while (!(await inbox.NextAsync()).Headers.Contains("Nats-Marker-Reason: MaxAge", StringComparison.Ordinal))
+            {
+                // The message itself comes first, unless it has expired by then.
+            }
+
+            Assert.Equal(4, (await client.StoreAsync("MEMORY.b", "behind the marker")).Number("seq"));
+        }
+        finally
+        {
+            tracer.Kill();
+        }
     }
 
     private static async Task<NatsConnection> ConnectAndCreateAsync(Site site)

@@ -29,10 +29,17 @@ internal static class Strace
     }
 
     /// <summary>Makes a call of a running server fail, counted from now on. Returns once the tracer is at work.</summary>
-    public static async Task<Process> FailRunningAsync(int processId, string output, string call, string path)
+    public static Task<Process> FailRunningAsync(int processId, string output, string call, string path) =>
+        AttachAsync(processId, FailureOptions(output, call, path, number: 1));
+
+    /// <summary>Lets no sync of a running server end, until the tracer is killed. Returns once the tracer is at work.</summary>
+    public static Task<Process> HoldSyncsAsync(int processId) =>
+        AttachAsync(processId, ["-f", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=600000000"]);
+
+    private static async Task<Process> AttachAsync(int processId, string[] options)
     {
         Require();
-        var tracer = Process.Start(new ProcessStartInfo(Program, [.. FailureOptions(output, call, path, number: 1), "-p", $"{processId}"])
+        var tracer = Process.Start(new ProcessStartInfo(Program, [.. options, "-p", $"{processId}"])
         {
             RedirectStandardError = true,
             UseShellExecute = false,
