@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Load.Nats;
@@ -7,6 +8,8 @@ namespace Bayou.Load.JetStream;
 /// <summary>Requests to the JetStream API, on a connection of their own.</summary>
 public sealed class JetStreamApi
 {
+    private static readonly TimeSpan InterestTimeout = TimeSpan.FromSeconds(5);
+
     private readonly NatsConnection _connection;
     private readonly string _inbox = UniqueName.Inbox();
 
@@ -39,6 +42,26 @@ public sealed class JetStreamApi
         }
 
         Request($"STREAM.CREATE.{name}", config);
+    }
+
+    /// <summary>
+    /// Waits until this server has a way to a new stream, which in a cluster of nats-server can be later than the answer to its creation. The stream refuses
+    /// the probes, since they expect another one.
+    /// </summary>
+    public void AwaitSubject(string subject)
+    {
+        const string Headers = "NATS/1.0\r\nNats-Expected-Stream: another\r\n\r\n";
+        var probe = Encoding.UTF8.GetBytes($"HPUB {subject} {_inbox} {Headers.Length} {Headers.Length}\r\n{Headers}\r\n");
+        for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun) < InterestTimeout; Thread.Sleep(1))
+        {
+            _connection.Send(probe);
+            if (!_connection.Receive().IsNoResponders)
+            {
+                return;
+            }
+        }
+
+        throw new LoadException($"No stream takes publishes on {subject}, {InterestTimeout.TotalSeconds} s after its creation.");
     }
 
     /// <summary>Creates a key-value bucket with one value for each key, in the words of clients.</summary>

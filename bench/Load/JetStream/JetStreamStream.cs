@@ -18,6 +18,10 @@ public sealed class JetStreamStream : IDurableLog
         _settings = settings;
         _api = new JetStreamApi(crew.Connect("load-api"));
         _api.CreateStream(_name, _subject, settings);
+        if (settings.Replicas > 1)
+        {
+            _api.AwaitSubject(_subject);
+        }
     }
 
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
