@@ -32,7 +32,7 @@ public sealed partial class ChannelReplica
     internal Task RunTimersAsync()
     {
         PostTimers();
-        return _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
+        return _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty, MaySkipSync);
     }
 
     /// <summary>

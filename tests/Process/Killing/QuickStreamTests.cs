@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Bayou.ProcessTests.Takeover;
 using Bayou.ProcessTests.Tracing;
@@ -81,19 +82,16 @@ public sealed class QuickStreamTests
         await using var client = await NatsConnection.ConnectAsync(site.Port);
         await client.CreateStreamAsync(
             "MEMORY", ""","storage":"memory","max_msgs_per_subject":1,"allow_msg_ttl":true,"subject_delete_marker_ttl":3600000000000""");
-        await client.CreateConsumerAsync("MEMORY", "watcher");
         await client.StoreAsync("MEMORY.first", "opens the files");
-        var inbox = client.Subscribe(UniqueName.Inbox());
-        client.Publish("$JS.API.CONSUMER.MSG.NEXT.MEMORY.watcher", "3"u8, inbox.Subject);
-        await inbox.NextAsync();
 
         using var tracer = await Strace.HoldSyncsAsync(server.ProcessId);
         try
         {
             await client.StoreAsync("MEMORY.a", "brief", "Nats-TTL: 1s");
-            while (!(await inbox.NextAsync()).Headers.Contains("Nats-Marker-Reason: MaxAge", StringComparison.Ordinal))
+            for (var begun = Stopwatch.GetTimestamp(); (await client.StateOfAsync("MEMORY")).Number("last_seq") < 3;)
             {
-                // The message itself comes first, unless it has expired by then.
+                // A request for the state removes what is due, and must not wait for a sync either.
+                Assert.True(Stopwatch.GetElapsedTime(begun) < Timeouts.Long, "The message has left no marker.");
             }
 
             Assert.Equal(4, (await client.StoreAsync("MEMORY.b", "behind the marker")).Number("seq"));
