@@ -98,7 +98,7 @@ internal sealed class MatchCache(bool isOfClient)
 
     private struct Slot
     {
-        /// <summary>Of the subject; if <see cref="IsShared"/>, of the subject without its last token.</summary>
+        /// <summary>The hash of the subject; if <see cref="IsShared"/>, of the subject without its last token.</summary>
         public uint Hash;
         public bool IsShared;
         public long Generation;
