@@ -38,15 +38,9 @@ public sealed class InProcessClients
 
     private async Task ServeAsync(Pipe toServer, Pipe toClient)
     {
-        var side = new Side(toServer.Reader, toClient.Writer);
-        await using var connection = new DefaultConnectionContext($"in-process-{Interlocked.Increment(ref _count)}", side, side);
+        await using var connection = new PipeConnection($"in-process-{Interlocked.Increment(ref _count)}", toServer, toClient);
         connection.RemoteEndPoint = new IPEndPoint(IPAddress.Loopback, 0);
         connection.Features.Set(this);
-
-        // Act like a closed socket: when the connection closes, cancel the server's pending read and the pending flushes of both sides.
-        await using var aborted = connection.ConnectionClosed.Register(static input => ((PipeWriter)input!).CancelPendingFlush(), toServer.Writer);
-        await using var ended = connection.ConnectionClosed.Register(static input => ((PipeReader)input!).CancelPendingRead(), toServer.Reader);
-        await using var full = connection.ConnectionClosed.Register(static output => ((PipeWriter)output!).CancelPendingFlush(), toClient.Writer);
         try
         {
             await _handler.OnConnectedAsync(connection);
@@ -55,6 +49,19 @@ public sealed class InProcessClients
         {
             await toServer.Reader.CompleteAsync();
             await toClient.Writer.CompleteAsync();
+        }
+    }
+
+    private sealed class PipeConnection(string id, Pipe toServer, Pipe toClient)
+        : DefaultConnectionContext(id, new Side(toServer.Reader, toClient.Writer), new Side(toServer.Reader, toClient.Writer))
+    {
+        /// <summary>The base class would cancel its token on a pool thread, which ends the process if the connection is disposed of by then.</summary>
+        public override void Abort(ConnectionAbortedException abortReason)
+        {
+            // Act like a closed socket: cancel the server's pending read and the pending flushes of both sides.
+            toServer.Writer.CancelPendingFlush();
+            toServer.Reader.CancelPendingRead();
+            toClient.Writer.CancelPendingFlush();
         }
     }
 
