@@ -10,6 +10,7 @@ public sealed class EventLoop : IDisposable
     private readonly PriorityQueue<ScheduledEvent, EventOrder> _queue = new();
     private readonly List<Fiber> _fibers = [];
     private readonly Stack<Fiber> _idleFibers = new();
+    private VirtualProcess? _running;
     private Exception? _failure;
     private long _scheduled;
     private long _now;
@@ -31,6 +32,15 @@ public sealed class EventLoop : IDisposable
     public long MaxEventCount { get; set; } = long.MaxValue;
 
     public Trace Trace { get; }
+
+    /// <summary>
+    /// The runtime's thread pool, if the run has taken it over. Processes then have no synchronization context, as in the server, and what they queue becomes
+    /// their events.
+    /// </summary>
+    public VirtualThreadPool? Pool { get; init; }
+
+    /// <summary>Process whose code runs now; null for the code of the run itself.</summary>
+    public VirtualProcess? Running => _running;
 
     /// <summary>Id of the only thread that runs; all others wait.</summary>
     internal int RunningThread { get; set; }
@@ -70,6 +80,7 @@ public sealed class EventLoop : IDisposable
         if (next.Process is null)
         {
             next.Action();
+            Enter(process: null);
         }
         else
         {
@@ -117,6 +128,22 @@ public sealed class EventLoop : IDisposable
         {
             fiber.Dispose();
         }
+    }
+
+    /// <summary>Gives what was queued on the pool to the process that has run so far, and returns that one. From here on another one runs.</summary>
+    internal VirtualProcess? Enter(VirtualProcess? process)
+    {
+        var before = _running;
+        while (Pool?.Take() is { } work)
+        {
+            if (before is not { IsAlive: false })
+            {
+                Schedule(before?.DrawQueueTime?.Invoke() ?? TimeSpan.Zero, work, before);
+            }
+        }
+
+        _running = process;
+        return before;
     }
 
     private void ThrowIfFailed()

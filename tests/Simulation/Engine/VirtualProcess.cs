@@ -26,6 +26,9 @@ public sealed class VirtualProcess
     /// <summary>Called with the exception of an event; without it the run ends.</summary>
     public Action<Exception>? Faulted { get; set; }
 
+    /// <summary>Draws how long work waits for a thread of the <see cref="EventLoop.Pool"/>, so that it overtakes other work; null for no time.</summary>
+    public Func<TimeSpan>? DrawQueueTime { get; init; }
+
     /// <summary>Called after every event of the process, unless the event ended it.</summary>
     public event Action? Executed;
 
@@ -57,7 +60,11 @@ public sealed class VirtualProcess
 
         IsAlive = false;
         _held.Clear();
+
+        // Work that is unwound now must not go on as part of the process that has ended this one.
+        var outer = _loop.Enter(this);
         Ended?.Invoke();
+        _loop.Enter(outer);
     }
 
     internal void Execute(Action action)
@@ -80,7 +87,8 @@ public sealed class VirtualProcess
     internal void Run(Action action)
     {
         var before = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(Context);
+        var outer = _loop.Enter(this);
+        SynchronizationContext.SetSynchronizationContext(_loop.Pool is null ? Context : null);
         try
         {
             action();
@@ -99,6 +107,7 @@ public sealed class VirtualProcess
         finally
         {
             SynchronizationContext.SetSynchronizationContext(before);
+            _loop.Enter(outer);
         }
 
         if (IsAlive)

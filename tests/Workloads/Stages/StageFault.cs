@@ -1,0 +1,12 @@
+namespace Bayou.Workloads.Stages;
+
+/// <summary>Faults that not every stage can cause. All can stop, kill and pause a server, and replace its disk.</summary>
+public enum StageFault
+{
+    PowerCut,
+    FullDisk,
+    ClockJump,
+
+    /// <summary>Cuts, resets and delays between machines.</summary>
+    Network,
+}
