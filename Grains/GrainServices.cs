@@ -65,7 +65,7 @@ public static class GrainServices
             options,
             replication,
             cluster(provider),
-            ReplicaEnvironment.Of(provider.GetService<IPeerNetwork>(), provider.GetRequiredService<TimeProvider>()),
+            ReplicaEnvironment.Of(provider.GetService<IPeerNetwork>(), provider.GetRequiredService<TimeProvider>(), provider.GetService<IReplicaScheduler>()),
             provider.GetRequiredService<ILogger<ReplicaHost>>(),
             fail,
             provider.GetService<PayloadCipher>())

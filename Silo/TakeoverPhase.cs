@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Security.Cryptography;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Hosting;
@@ -9,6 +8,7 @@ using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
+using Bayou.Records;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -97,7 +97,7 @@ internal static class TakeoverPhase
             {
                 Host = IPAddress.Loopback,
                 Port = 0,
-                AuthToken = RandomNumberGenerator.GetHexString(32),
+                AuthToken = Chance.SecretHex(32),
                 ServerName = gateway.ServerName,
                 MonitoringPort = gateway.MonitoringPort,
                 MonitoringHost = gateway.MonitoringHost ?? gateway.Host,

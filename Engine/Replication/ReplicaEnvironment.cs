@@ -1,4 +1,5 @@
 using Bayou.Links;
+using Bayou.Records;
 using Bayou.Storage;
 
 namespace Bayou.Replication;
@@ -26,12 +27,13 @@ public sealed record ReplicaEnvironment
     /// <summary>Pool threads, one worker per core.</summary>
     /// <param name="network">Null for a server alone.</param>
     /// <param name="time">The clock.</param>
-    public static ReplicaEnvironment Of(IPeerNetwork? network, TimeProvider time) => new()
+    /// <param name="scheduler">Null for the threads of the pool, and one for the journal.</param>
+    public static ReplicaEnvironment Of(IPeerNetwork? network, TimeProvider time, IReplicaScheduler? scheduler = null) => new()
     {
         Time = time,
         Network = network ?? NoPeers.Instance,
-        Scheduler = PoolScheduler.Instance,
-        Random = Random.Shared,
+        Scheduler = scheduler ?? PoolScheduler.Instance,
+        Random = Chance.Random,
         Workers = Environment.ProcessorCount,
         IsolatesFaults = true,
     };

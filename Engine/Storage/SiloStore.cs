@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Bayou.Records;
 using Bayou.Storage.Checkpoints;
 using Bayou.Storage.Disk;
@@ -516,7 +515,7 @@ public sealed partial class SiloStore : ISiloStore
     }
 
 #pragma warning disable RS0030 // The default of an option.
-    private static ushort DrawNonce() => (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1);
+    private static ushort DrawNonce() => BitConverter.ToUInt16(Chance.SecretBytes(sizeof(ushort)));
 #pragma warning restore RS0030
 
     private void WriteIdentity()
@@ -535,7 +534,7 @@ public sealed partial class SiloStore : ISiloStore
         }
 
 #pragma warning disable RS0030 // The default of an option.
-        var silo = _options.NewSiloId ?? new Guid(RandomNumberGenerator.GetBytes(16));
+        var silo = _options.NewSiloId ?? new Guid(Chance.SecretBytes(16));
 #pragma warning restore RS0030
         var identity = new SiloIdentity(silo, Guid.Empty, 0);
         IdentityFile.Write(_disk, new StoredIdentity(identity, IsFormatted: false, 1, []));

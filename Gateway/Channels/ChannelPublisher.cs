@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -52,7 +51,7 @@ public sealed partial class ChannelPublisher(
     /// Random id of this publisher, by which the channel recognises repeated batches. Each publisher needs its own: a later publisher for the same channel
     /// numbers its batches from 1 again, and they must not be mistaken for repeats of these.
     /// </summary>
-    private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(Chance.SecretBytes(sizeof(ulong)));
     private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
 

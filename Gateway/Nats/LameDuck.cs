@@ -3,6 +3,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -106,7 +107,7 @@ public sealed partial class LameDuck
         foreach (var client in clients.SkipLast(1))
         {
             _ = _farewell.SendAwayAsync(client);
-            await Task.Delay(pause * (0.5 + (Random.Shared.NextDouble() / 2)), _time, stopping);
+            await Task.Delay(pause * (0.5 + (Chance.Random.NextDouble() / 2)), _time, stopping);
         }
 
         await _farewell.SendAwayAsync(clients[^1]).WaitAsync(stopping);

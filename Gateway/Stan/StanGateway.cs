@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
@@ -12,6 +11,7 @@ using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -327,7 +327,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private static GatewayId NewId()
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        RandomNumberGenerator.Fill(bytes);
+        Chance.FillSecret(bytes);
         return new GatewayId(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.Stan.Wire;
@@ -7,6 +6,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Stan;
 
@@ -139,7 +139,7 @@ internal sealed class SubscriptionRequests(
     private static ulong NewSecret()
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        RandomNumberGenerator.Fill(bytes);
+        Chance.FillSecret(bytes);
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 

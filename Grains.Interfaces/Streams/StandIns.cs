@@ -1,3 +1,5 @@
+using Bayou.Records;
+
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
@@ -6,7 +8,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// </summary>
 public sealed class StandIns
 {
-    public string Subject { get; } = $"_gone.{Guid.NewGuid():N}";
+    public string Subject { get; } = $"_gone.{Chance.NewGuid():N}";
 
     /// <summary>Whether <see cref="Mix"/> has made any so far.</summary>
     public bool AreUsed { get; private set; }

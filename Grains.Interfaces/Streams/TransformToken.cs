@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
+using Bayou.Records;
 
 namespace Bayou.Grains.Interfaces.Streams;
 
@@ -85,7 +86,7 @@ internal readonly struct TransformToken
                 WriteNumber(HashOf(subject, wildcards) % (uint)_number, output);
                 return;
             case Function.Random:
-                WriteNumber((uint)Random.Shared.Next(_number), output);
+                WriteNumber((uint)Chance.Random.Next(_number), output);
                 return;
         }
 

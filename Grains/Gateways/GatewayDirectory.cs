@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Gateways;
@@ -79,7 +80,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     private async ValueTask<IGatewayObserver?> FindRemoteAsync()
     {
         var list = await grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync();
-        return _remote = list.Gateways.Count > 0 ? list.Gateways[Random.Shared.Next(list.Gateways.Count)] : null;
+        return _remote = list.Gateways.Count > 0 ? list.Gateways[Chance.Random.Next(list.Gateways.Count)] : null;
     }
 
     private async Task TellAllAsync(SessionInfo session)

@@ -50,6 +50,11 @@ internal static class CommonServices
             host.ShutdownTimeout = TimeSpan.FromSeconds(6);
         });
         builder.Services.AddKeyedSingleton<TimeProvider, SteadyTime>(KeyedService.AnyKey);
+        builder.Services.AddSingleton<ProcessExit>(static provider => exitCode =>
+        {
+            provider.FlushLogs();
+            Environment.Exit(exitCode);
+        });
         return builder;
     }
 

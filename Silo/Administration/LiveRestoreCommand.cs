@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Bayou.Grains.Backups;
+using Bayou.Records;
 using Bayou.Silo.Backups;
 using Bayou.Silo.Commands;
 
@@ -40,7 +41,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
     private static async Task<AdminAnswer> SendAsync(AdminClient client, SavedGeneration stream, CancellationToken cancellation)
     {
         await using var backup = GenerationStream.Open(stream, isStateFirst: true);
-        var (id, portion) = (Guid.NewGuid().ToString("N"), new byte[PortionBytes]);
+        var (id, portion) = (Chance.NewGuid().ToString("N"), new byte[PortionBytes]);
         AdminAnswer? answer = null;
         var offset = 0L;
         while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)

@@ -229,7 +229,7 @@ public sealed class PayloadCipher : IDisposable
     {
         public byte[] Bytes => bytes;
 
-        public byte[] Salt { get; } = RandomNumberGenerator.GetBytes(SaltBytes);
+        public byte[] Salt { get; } = Chance.SecretBytes(SaltBytes);
 
         public byte[] Fingerprint { get; } =
             HKDF.DeriveKey(HashAlgorithmName.SHA256, bytes, FingerprintBytes, salt: [], info: Encoding.ASCII.GetBytes("fingerprint"));

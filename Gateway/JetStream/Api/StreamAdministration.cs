@@ -6,6 +6,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Api;
 
@@ -22,7 +23,7 @@ internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog 
     public async Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload)
     {
         var (router, replies, ack) = (accounts.GetOrAdd(account).Router, find(account).Replies, new Ack());
-        var inbox = Encoding.ASCII.GetBytes($"_INBOX.{Guid.NewGuid():N}");
+        var inbox = Encoding.ASCII.GetBytes($"_INBOX.{Chance.NewGuid():N}");
         var subscription = router.Subscribe(inbox, ack, scope: InterestScope.ThisServer);
         try
         {

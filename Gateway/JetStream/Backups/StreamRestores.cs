@@ -52,7 +52,7 @@ internal sealed partial class StreamRestores(
             return ApiAnswer.Refuse(ApiOperation.StreamRestore, error);
         }
 
-        var subject = $"{Prefix}{name}.{Guid.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
+        var subject = $"{Prefix}{name}.{Chance.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
         var quota = await FindRoomAsync(config);
         var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         restore.Offer = replies.OfferToLeaves(subject);

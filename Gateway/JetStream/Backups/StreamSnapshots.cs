@@ -90,7 +90,7 @@ internal sealed class StreamSnapshots(
     private async Task SendAsync(
         SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel, StreamMemory? memory)
     {
-        var id = Guid.NewGuid().ToString("N");
+        var id = Chance.NewGuid().ToString("N");
         using var acks = replies.OfferToLeaves($"$JS.SNAPSHOT.ACK.*.{id}.>");
         var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
         try

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
@@ -173,7 +172,7 @@ internal sealed class ConsumerRequests(
     {
         if (stream.Retention == StreamRetention.Limits)
         {
-            var unique = $"{name}-{RandomNumberGenerator.GetString(NameCharacters, NameLength)}";
+            var unique = $"{name}-{Chance.SecretText(NameCharacters, NameLength)}";
             return await PutAsync(request with { Config = request.Config with { Name = unique, MemoryStorage = true } }, stream);
         }
 
@@ -223,7 +222,7 @@ internal sealed class ConsumerRequests(
             return refusal;
         }
 
-        var name = config.GivenName ?? RandomNumberGenerator.GetString(NameCharacters, NameLength);
+        var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
         var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
         var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent));

@@ -59,7 +59,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     {
         var advisory = new MaxDeliveriesAdvisory
         {
-            Id = Guid.NewGuid().ToString("N"),
+            Id = Chance.NewGuid().ToString("N"),
             Timestamp = time.GetUtcNow(),
             Stream = consumer.Stream,
             Consumer = consumer.Name,
@@ -75,7 +75,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     {
         var metric = new AckMetric
         {
-            Id = Guid.NewGuid().ToString("N"),
+            Id = Chance.NewGuid().ToString("N"),
             Timestamp = time.GetUtcNow(),
             Stream = consumer.Stream,
             Consumer = consumer.Name,

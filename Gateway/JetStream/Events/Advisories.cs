@@ -144,7 +144,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
     private Advisory Create(string type, string? stream, string? consumer = null) => new()
     {
         Type = $"io.nats.jetstream.advisory.v1.{type}",
-        Id = Guid.NewGuid().ToString("N"),
+        Id = Chance.NewGuid().ToString("N"),
         Timestamp = time.GetUtcNow(),
         Stream = stream,
         Consumer = consumer,

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Remote;
 
@@ -28,7 +28,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
 
     public TimeProvider Time => time;
 
-    public static string NewName() => RandomNumberGenerator.GetHexString(16);
+    public static string NewName() => Chance.SecretHex(16);
 
     /// <summary>Reads a configuration, without the fields that are unknown here.</summary>
     /// <exception cref="IOException">The JSON is no such configuration.</exception>

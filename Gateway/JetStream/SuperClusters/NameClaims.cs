@@ -2,6 +2,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
@@ -75,7 +76,7 @@ internal sealed class NameClaims
 
     private async Task<StreamChange> ClaimAsync(NameClaim wanted, Func<Task<StreamChange>> change)
     {
-        var (id, begun, isHeld, shallHold) = (Guid.NewGuid(), _time.GetTimestamp(), false, true);
+        var (id, begun, isHeld, shallHold) = (Chance.NewGuid(), _time.GetTimestamp(), false, true);
         try
         {
             while (_time.GetElapsedTime(begun) < LongestContest)

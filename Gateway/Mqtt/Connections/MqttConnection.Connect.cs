@@ -5,6 +5,7 @@ using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Connections;
 
@@ -57,7 +58,7 @@ internal sealed partial class MqttConnection
             throw new MqttException(reason, "the client's id or its credentials are longer than max_control_line");
         }
 
-        var clientId = connect.ClientId.Length > 0 ? connect.ClientId : Guid.NewGuid().ToString("N");
+        var clientId = connect.ClientId.Length > 0 ? connect.ClientId : Chance.NewGuid().ToString("N");
         if (!await TryLogInAsync(connect, clientId))
         {
             return;

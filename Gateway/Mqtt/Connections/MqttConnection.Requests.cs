@@ -1,9 +1,9 @@
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Connections;
 
@@ -46,7 +46,7 @@ internal sealed partial class MqttConnection
             return subject.Length > _maxSubjectBytes || IsReserved(subject) || SubjectRules.IsReservedReply(subject) ? null : subject;
         }
 
-        var request = RandomNumberGenerator.GetHexString(16);
+        var request = Chance.SecretHex(16);
         LazyInitializer.EnsureInitialized(ref _requests).Add(request, properties);
         return Encoding.ASCII.GetBytes(_account!.Owners.ReplySubjectOf(_key!, request));
     }

@@ -152,7 +152,7 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>The subject that a mapping gives the copy of a leaf, as it gives one to the message itself; empty if it drops the copy.</summary>
     private byte[] DrawDestination(ReadOnlySpan<byte> subject)
     {
-        var choice = Random.Shared.Next(100);
+        var choice = Chance.Random.Next(100);
         return Account.Router.Tree.FindDestinations(subject).Find(destination => (choice -= destination.Weight) < 0).Subject ?? [];
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -93,7 +94,7 @@ internal sealed partial class Session : IDisposable
                 return known == 0 ? null : known;
             }
 
-            return _received[packetId] = Random.Shared.NextInt64(1, long.MaxValue);
+            return _received[packetId] = Chance.Random.NextInt64(1, long.MaxValue);
         }
     }
 

@@ -5,7 +5,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>A tenant: its clients share subjects with each other, but not with clients of other accounts.</summary>
-public sealed class Account(string name, SubjectRouter router, TimeProvider? time = null)
+public sealed class Account(string name, SubjectRouter router, TimeProvider? time = null, string? replyToken = null)
 {
     private static readonly AccountLimits NoLimits = new();
     private static readonly StorageLimits NoStorageLimits = new();
@@ -25,7 +25,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     public SubjectRouter Router { get; } = router;
 
     /// <summary>Routes replies to requests that came from other accounts.</summary>
-    internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System);
+    internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System, replyToken ?? ServiceReplies.NewServerToken());
 
     /// <summary>Options of the account; null for an account that only other servers know, and for the built-in accounts.</summary>
     public AccountOptions? Options
@@ -169,6 +169,11 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     public int LimitPayload(int serverBytes) => Math.Min(serverBytes, Limits.MaxPayloadBytes ?? int.MaxValue);
 
     public override string ToString() => Name;
+
+    /// <summary>By the name and not by the object, so that tables of accounts have the same order in each run of a simulation.</summary>
+    public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Name);
+
+    public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
     private TimeSpan Pace(PublishPace pace, long count, long? perSecond, string limit)
     {

@@ -33,7 +33,7 @@ public sealed class AccountTable : IStorageQuotas
         Time = time ?? TimeProvider.System;
         Counts = counts ?? new LimitCounts();
         _bySpan = _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
-        Global = new Account(AccountNames.Global, global, Time) { Counts = Counts };
+        Global = new Account(AccountNames.Global, global, Time, ReplyToken) { Counts = Counts };
         _byName[global.Account] = new(Global);
         System = GetOrAdd(AccountNames.System);
         Latencies = new RemoteLatencies(this);
@@ -53,6 +53,9 @@ public sealed class AccountTable : IStorageQuotas
 
     /// <summary>Counters of what account limits have refused.</summary>
     public LimitCounts Counts { get; }
+
+    /// <summary>Token of this server in the reply subjects of imported services.</summary>
+    internal string ReplyToken { get; } = ServiceReplies.NewServerToken();
 
     /// <summary>Latency measurements of services whose responders are on other servers.</summary>
     internal RemoteLatencies Latencies { get; }
@@ -223,7 +226,7 @@ public sealed class AccountTable : IStorageQuotas
                 _sweepCount = Math.Max(_sweepCount, 2 * All.Count());
             }
 
-            var account = new Account(Encoding.UTF8.GetString(name), Global.Router.For(name), Time) { Counts = Counts };
+            var account = new Account(Encoding.UTF8.GetString(name), Global.Router.For(name), Time, ReplyToken) { Counts = Counts };
             account.Router.Owner = account;
             _byName[name] = new(account);
             return account;

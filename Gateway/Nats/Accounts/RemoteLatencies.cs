@@ -28,7 +28,7 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
     {
         if (Interlocked.Exchange(ref _isListening, 1) == 0)
         {
-            accounts.System.Router.Subscribe(Encoding.ASCII.GetBytes(Subject + ServiceReplies.Server), this, scope: InterestScope.Cluster);
+            accounts.System.Router.Subscribe(Encoding.ASCII.GetBytes(Subject + accounts.ReplyToken), this, scope: InterestScope.Cluster);
         }
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;
@@ -12,7 +13,7 @@ namespace Bayou.Gateway.Accounts;
 /// Routes an account's replies back to requesters in other accounts. Each request from another account gets its own unguessable reply subject here, which maps
 /// back to the subject on which the requester waits. The messages of a fast batch share one, which is followed by the tokens that tell a stream about each.
 /// </summary>
-internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : IForwarder
+internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, string server) : IForwarder
 {
     /// <summary>Requests that await a reply; the oldest are forgotten first. nats-server has no limit; this one amounts to a few megabytes.</summary>
     private const int MaxCount = 64 * 1024;
@@ -21,12 +22,8 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
 
     private const int BatchTokens = 5;
 
-    /// <summary>Random token of this server in reply subjects, so that a reply reaches the server that knows the request.</summary>
-    public static readonly string Server = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(6));
-
-    private static readonly byte[] Prefix = Encoding.ASCII.GetBytes($"_R_.{Server}.");
-    private static readonly byte[] EndOfMeasured = Encoding.ASCII.GetBytes($".{Server}.T");
-
+    private readonly byte[] _prefix = Encoding.ASCII.GetBytes($"_R_.{server}.");
+    private readonly byte[] _endOfMeasured = Encoding.ASCII.GetBytes($".{server}.T");
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], LinkedListNode<Awaited>> _bySubject = new(Utf8KeyComparer.Instance);
     private readonly LinkedList<Awaited> _oldestFirst = new();
@@ -36,6 +33,9 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     private byte[]? _batchKey;
 
     private SubjectRouter Router => router;
+
+    /// <summary>Draws the token of a server in reply subjects, by which a reply reaches the server that knows the request.</summary>
+    public static string NewServerToken() => Base64Url.EncodeToString(Chance.SecretBytes(6));
 
     /// <summary>Subscribes to the replies, including those from other servers.</summary>
     public void Listen()
@@ -50,7 +50,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
             _isListening = true;
         }
 
-        router.Subscribe([.. Prefix, (byte)'>'], this, InterestScope.Cluster);
+        router.Subscribe([.. _prefix, (byte)'>'], this, InterestScope.Cluster);
     }
 
     /// <summary>
@@ -84,21 +84,21 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
         Span<byte> name = stackalloc byte[HMACSHA256.HashSizeInBytes];
         if (isBatch)
         {
-            HMACSHA256.HashData(LazyInitializer.EnsureInitialized(ref requester._batchKey, static () => RandomNumberGenerator.GetBytes(32)), shared, name);
+            HMACSHA256.HashData(LazyInitializer.EnsureInitialized(ref requester._batchKey, static () => Chance.SecretBytes(32)), shared, name);
         }
         else
         {
-            RandomNumberGenerator.Fill(name[..NameBytes]);
+            Chance.FillSecret(name[..NameBytes]);
         }
 
         var id = isBatch ? shared[shared.LastIndexOf((byte)'.')..] : [];
-        var subject = new byte[Prefix.Length + Base64Url.GetEncodedLength(NameBytes) + id.Length];
-        Prefix.CopyTo(subject, 0);
-        Base64Url.EncodeToUtf8(name[..NameBytes], subject.AsSpan(Prefix.Length));
+        var subject = new byte[_prefix.Length + Base64Url.GetEncodedLength(NameBytes) + id.Length];
+        _prefix.CopyTo(subject, 0);
+        Base64Url.EncodeToUtf8(name[..NameBytes], subject.AsSpan(_prefix.Length));
         id.CopyTo(subject.AsSpan(subject.Length - id.Length));
         if (measurement is not null)
         {
-            subject = [.. subject, .. EndOfMeasured];
+            subject = [.. subject, .. _endOfMeasured];
             measurement.Await(subject);
         }
 

@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Net;
-using System.Security.Cryptography;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Clients;
 
@@ -55,7 +55,7 @@ internal sealed class ServerDescription
         var id = _registry.Ledger.NextId();
         var version = Version;
         var isSigned = _settings.Now.Authenticators.For(isWebSocket).TakesSignatures || _settings.Options.TrustedProxies.Count > 0;
-        var nonce = isSigned ? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(NonceBytes)) : null;
+        var nonce = isSigned ? Base64Url.EncodeToString(Chance.SecretBytes(NonceBytes)) : null;
         return new Greeting(id, version, nonce, LineFor(id, address, nonce, _settings.Options.MaxPayloadBytes, isEncrypted, isWebSocket));
     }
 

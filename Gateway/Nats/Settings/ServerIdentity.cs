@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
-using System.Security.Cryptography;
+using Bayou.Records;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.Settings;
@@ -49,7 +49,7 @@ public sealed class ServerIdentity
     public static string Runtime { get; } = RuntimeInformation.FrameworkDescription;
 
     /// <summary>A random unique name, for inboxes, event ids and a cluster without a configured name.</summary>
-    internal static string NewName() => RandomNumberGenerator.GetString("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", 22);
+    internal static string NewName() => Chance.SecretText("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", 22);
 
     /// <summary>
     /// A random public key without a private half: a prefix byte, 32 bytes and a CRC-16 of both, in base 32. Receivers check only its format, and that it is
@@ -59,7 +59,7 @@ public sealed class ServerIdentity
     {
         Span<byte> raw = stackalloc byte[35];
         raw[0] = (byte)kind;
-        RandomNumberGenerator.Fill(raw.Slice(1, 32));
+        Chance.FillSecret(raw.Slice(1, 32));
         var checksum = Crc16(raw[..33]);
         raw[33] = (byte)checksum;
         raw[34] = (byte)(checksum >> 8);

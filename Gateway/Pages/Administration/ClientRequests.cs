@@ -5,6 +5,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -186,7 +187,7 @@ public sealed class ClientRequests
         /// <summary>Sends a part, and returns where the next one goes; null if the client does not ask for it.</summary>
         private async Task<string?> SendAndWaitAsync(IPublisher client, string reply, AnswerPart part)
         {
-            var (id, asked) = (Guid.NewGuid().ToString("N"), new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
+            var (id, asked) = (Chance.NewGuid().ToString("N"), new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
             _waiting[id] = (client, asked);
             Send(reply, part, id);
             await ((Task)asked.Task).WaitAsync(ClientAnswer.LongestPause, owner._time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

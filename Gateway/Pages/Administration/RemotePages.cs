@@ -3,6 +3,7 @@ using System.Text.Json;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -31,7 +32,7 @@ internal sealed partial class RemotePages(
 
     public async IAsyncEnumerable<AnswerPart> AnswerAsync(ClientRequest request)
     {
-        var id = new StrongBox<Guid>(Guid.NewGuid());
+        var id = new StrongBox<Guid>(Chance.NewGuid());
         for (var first = request; ; first = null)
         {
             if (await ReadAsync(id, first) is { } part)
@@ -57,7 +58,7 @@ internal sealed partial class RemotePages(
             // An action may be done although its answer is lost, so only reading begins again. It takes a new id, or it would go on with the second part.
             var grain = grains.GetGrain<IPageGrain>(identity.Id);
             return first is not null && KindOf(first.Page) != EndpointKind.Action
-                ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id.Value = Guid.NewGuid(), first))
+                ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id.Value = Chance.NewGuid(), first))
                 : await grain.ReadAsync(id.Value, first);
         }
         catch (Exception exception)

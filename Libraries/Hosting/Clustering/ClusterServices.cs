@@ -7,7 +7,6 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting.Configuration;
-using Bayou.Hosting.Logging;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
 using Bayou.Records;
@@ -68,9 +67,7 @@ internal static class ClusterServices
     public static Action<string> Leave(IServiceProvider provider) => reason =>
     {
         ServerLog.CannotRun(provider.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory), reason);
-
-        provider.FlushLogs();
-        Environment.Exit(1);
+        provider.GetRequiredService<ProcessExit>()(1);
     };
 
     private static void AddForeignClients(this IServiceCollection services, ServerOptions options, ISiloStore store)
@@ -79,7 +76,7 @@ internal static class ClusterServices
         services.AddSingleton(provider => new StoreOrder(
             options.Streaming,
             hasPlace ? store.Identity.Silo : Guid.Empty,
-            TimeProvider.System.GetUtcNow(),
+            provider.GetRequiredService<TimeProvider>().GetUtcNow(),
             name => provider.GetRequiredService<ReplicaHost>().IsMember(name)));
         services.AddHostedService<ForeignClients>();
         if (options.Peers is null)

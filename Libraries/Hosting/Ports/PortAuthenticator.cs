@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Ports;
@@ -26,7 +26,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
 
     /// <summary>Secret that admits connections other than routes; valid for the life of this process.</summary>
-    public Guid Ticket { get; } = new(RandomNumberGenerator.GetBytes(16));
+    public Guid Ticket { get; } = new(Chance.SecretBytes(16));
 
     /// <summary>Whether ports besides that of the routes ask for the ticket. They do if routes have a login; otherwise anybody could fetch it.</summary>
     public bool LocksOwnPorts => settings.Options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };

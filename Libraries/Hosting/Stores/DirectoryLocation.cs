@@ -9,13 +9,16 @@ namespace Bayou.Hosting.Stores;
 /// <summary>A store in a data directory or in memory.</summary>
 internal sealed class DirectoryLocation(ServerOptions options, FileBudget files) : StoreLocation
 {
+    public override Task<ISiloStore> OpenAsync(Action<Exception> fail) => Task.FromResult<ISiloStore>(
+        Open(options.Streaming.Store == StoreKind.Memory ? new MemoryDisk() : OpenDisk(), new StorageOptions(), fail, TimeProvider.System));
+
     /// <summary>
-    /// Damage that peers can mend is reported to the replicas; a server alone refuses to start on it. Where routes form the cluster, the store's level says
-    /// whether it has ever had peers.
+    /// Opens the store on a disk, with the sizes that no setting names. Damage that peers can mend is reported to the replicas; a server alone refuses to
+    /// start on it. Where routes form the cluster, the store's level says whether it has ever had peers.
     /// </summary>
-    public override Task<ISiloStore> OpenAsync(Action<Exception> fail) => Task.FromResult<ISiloStore>(SiloStore.Open(
-        options.Streaming.Store == StoreKind.Memory ? new MemoryDisk() : OpenDisk(),
-        new StorageOptions
+    public SiloStore Open(IDisk disk, StorageOptions sizes, Action<Exception> fail, TimeProvider time) => SiloStore.Open(
+        disk,
+        sizes with
         {
             MaxOpenSegments = files.Segments,
             LimitBytes = options.Gateway.JetStream.MaxFileBytes is > 0 and var limit ? limit : long.MaxValue,
@@ -24,7 +27,8 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         },
         fail,
         Notes.Add,
-        policy: options.Peers is null ? DamagePolicy.Refuse : DamagePolicy.Report));
+        time,
+        options.Peers is null ? DamagePolicy.Refuse : DamagePolicy.Report);
 
     public override Task<bool> IsFreeAsync(CancellationToken cancellation) => Task.FromResult(RealDisk.IsFree(options.Streaming.Directory));
 

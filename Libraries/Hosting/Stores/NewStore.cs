@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Migration;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
+using Bayou.Records;
 using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -39,7 +39,7 @@ internal static class NewStore
     private static ulong NewSecret()
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        RandomNumberGenerator.Fill(bytes);
+        Chance.FillSecret(bytes);
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 }

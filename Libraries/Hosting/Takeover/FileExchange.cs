@@ -5,6 +5,7 @@ using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Import.JetStream;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -28,7 +29,7 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
     private readonly Account _account;
     private readonly InternalPublishers _publishers;
     private readonly InternalSubscription[] _subscriptions;
-    private readonly string _answers = $"answer.{Guid.NewGuid():N}.";
+    private readonly string _answers = $"answer.{Chance.NewGuid():N}.";
     private readonly ConcurrentDictionary<string, TaskCompletionSource<byte[]>> _waiting = new(StringComparer.Ordinal);
 
     public FileExchange(AccountTable accounts, string name, LocalFiles files)
@@ -135,7 +136,7 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
 
         private BinaryReader Ask(string path, long offset, int length)
         {
-            var (replyTo, answer) = ($"{exchange._answers}{Guid.NewGuid():N}", new TaskCompletionSource<byte[]>());
+            var (replyTo, answer) = ($"{exchange._answers}{Chance.NewGuid():N}", new TaskCompletionSource<byte[]>());
             exchange._waiting[replyTo] = answer;
             try
             {

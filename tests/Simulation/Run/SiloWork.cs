@@ -10,7 +10,7 @@ namespace Bayou.Simulation.Run;
 /// store, in one go, after the time that it takes. To let the time pass inside, at each sync, takes two changes of threads, and shows faults between a write
 /// and its sync; some processes do. </para>
 /// </summary>
-internal sealed class SiloWork
+public sealed class SiloWork
 {
     /// <summary>Number of syncs that a start takes, roughly.</summary>
     private const int OpeningSyncs = 8;

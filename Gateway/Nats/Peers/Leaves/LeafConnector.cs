@@ -3,7 +3,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -12,6 +11,7 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.Gateway.Transports.WebSockets;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
@@ -101,7 +101,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
 
         // One address at a time, another for each attempt: one that is silent would use up the time of all.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation);
-        var address = addresses is [] ? throw new IOException("the host has no address") : addresses[Random.Shared.Next(addresses.Length)];
+        var address = addresses is [] ? throw new IOException("the host has no address") : addresses[Chance.Random.Next(addresses.Length)];
         await socket.ConnectAsync(address, port, cancellation);
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         if (remote.Proxy is not { Url: { } through } proxy)
@@ -152,7 +152,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
         var headers = await AskAsync(
             stream,
             $"GET {url.Path}/leafnode HTTP/1.1\r\nHost: {url.Server.Address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-                + $"Sec-WebSocket-Key: {Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes))}\r\n"
+                + $"Sec-WebSocket-Key: {Convert.ToBase64String(Chance.SecretBytes(KeyBytes))}\r\n"
                 + (remote.CompressesWebSocket ? $"Sec-WebSocket-Extensions: {Deflate}; server_no_context_takeover; client_no_context_takeover\r\n" : ""),
             101, "the WebSocket server", cancellation);
         var isCompressed = headers.Exists(

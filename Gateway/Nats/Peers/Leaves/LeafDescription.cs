@@ -6,6 +6,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
@@ -45,7 +46,7 @@ internal sealed class LeafDescription(
     public LeafInfo Greet(bool isWebSocket = false) => Describe() with
     {
         ClientId = ledger.NextId().Value,
-        Nonce = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(NonceBytes)),
+        Nonce = Base64Url.EncodeToString(Chance.SecretBytes(NonceBytes)),
 
         // Over a WebSocket nats-server would compress the frames themselves, which no proxy can read. The WebSocket has a compression of its own.
         Compression = isWebSocket ? null : LeafHandshake.NameOf(settings.Options.Leaves.Compression),

@@ -7,6 +7,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Leaves;
@@ -40,7 +41,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     public async Task RunAsync(CancellationToken stopping)
     {
         var (longest, next) = (Peers.Options.Leaves.ReconnectInterval, 0);
-        var backoff = new Backoff(FirstPause, longest, Random.Shared);
+        var backoff = new Backoff(FirstPause, longest, Chance.Random);
         while (!stopping.IsCancellationRequested)
         {
             LeafUrl[] urls = [.. _configured, .. _discovered];

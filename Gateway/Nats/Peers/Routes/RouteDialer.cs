@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Routes;
@@ -145,7 +146,7 @@ internal sealed partial class RouteDialer(
 
     private async Task KeepAsync(Dial dial, CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, LongestPause, Random.Shared);
+        var backoff = new Backoff(FirstPause, LongestPause, Chance.Random);
         var failures = 0;
         while (dial.IsConfigured || failures <= mesh.Options.ConnectRetries)
         {
@@ -274,7 +275,7 @@ internal sealed partial class RouteDialer(
                 continue;
             }
 
-            var chosen = found[Random.Shared.Next(found.Length)];
+            var chosen = found[Chance.Random.Next(found.Length)];
             foreach (var other in found.Where(address => dial.IsConfigured && !address.Equals(chosen)))
             {
                 Begin(new Dial(dial.Url, isConfigured: false, other), stopping);

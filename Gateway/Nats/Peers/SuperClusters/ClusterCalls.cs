@@ -67,7 +67,7 @@ public sealed class ClusterCalls
     /// <summary>Fails the calls over a line that has ended.</summary>
     internal void OnClosed(ClusterConnection line)
     {
-        foreach (var (_, answer) in _waiting.Where(call => call.Key.Line == line))
+        foreach (var (_, answer) in _waiting.Where(call => call.Key.Line == line).OrderBy(static call => call.Key.Number, StringComparer.Ordinal))
         {
             answer.TrySetException(new IOException($"the line to {line.Terms.Cluster} has ended"));
         }

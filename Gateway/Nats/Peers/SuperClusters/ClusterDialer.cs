@@ -5,6 +5,7 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
@@ -30,7 +31,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
     /// <summary>Runs until <paramref name="stopping"/> is cancelled, or a discovered cluster is given up.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, Options.BacksOff ? LongestBackoff : LongestPause, Random.Shared);
+        var backoff = new Backoff(FirstPause, Options.BacksOff ? LongestBackoff : LongestPause, Chance.Random);
         var (failures, last) = (0, (RouteUrl?)null);
         while (!stopping.IsCancellationRequested)
         {
@@ -97,7 +98,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
     /// <summary>One address at a time, another for each attempt: one that is silent would use up the time of all.</summary>
     private static async Task<IPEndPoint> ResolveAsync(RouteUrl url, CancellationToken stopping) =>
         (IPAddress.TryParse(url.Host, out var given) ? [given] : await Dns.GetHostAddressesAsync(url.Host, stopping)) is [_, ..] addresses
-            ? new IPEndPoint(addresses[Random.Shared.Next(addresses.Length)], url.Port)
+            ? new IPEndPoint(addresses[Chance.Random.Next(addresses.Length)], url.Port)
             : throw new IOException("the host has no address");
 
     /// <summary>Checks the other server's greeting, and sends the login. Nothing confirms that but the first PONG.</summary>

@@ -2,6 +2,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -144,7 +145,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
 
     private async Task KeepAsync(UplinkLink link, CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, LongestPause, Random.Shared);
+        var backoff = new Backoff(FirstPause, LongestPause, Chance.Random);
         while (true)
         {
             var start = _services.Time.GetTimestamp();
