@@ -14,16 +14,17 @@ internal sealed class AdminClient : IDisposable
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
+    private readonly TimeSpan _timeout;
 
     /// <summary>Said after a timeout: a nats-server with JetStream takes these requests, and answers none.</summary>
     private readonly string _advice = "";
 
     /// <param name="server">The server's address, with <c>user:password@</c> before the host if it requires a login.</param>
     /// <param name="timeout">How long to wait for an answer; null for the usual time.</param>
-    public AdminClient(Uri server, TimeSpan? timeout = null)
+    /// <param name="outside">Has the time and the network.</param>
+    public AdminClient(Uri server, TimeSpan? timeout, CommandEnvironment outside)
+        : this(outside.CreateHttpHandler(), new UriBuilder(server) { UserName = "", Password = "" }.Uri, timeout, outside.Time)
     {
-        _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = timeout ?? TimeLimit };
-        Address = _http.BaseAddress.ToString();
         if (server.UserInfo.Length > 0)
         {
             var login = Uri.UnescapeDataString(server.UserInfo);
@@ -34,21 +35,32 @@ internal sealed class AdminClient : IDisposable
     }
 
     /// <summary>A client that goes through the client port.</summary>
-    public AdminClient(NatsOpts server, TimeSpan? timeout)
+    public AdminClient(NatsOpts server, TimeSpan? timeout, TimeProvider time)
+        : this(new ClientPortHandler(server), new Uri("http://client-port"), timeout, time)
     {
-        _http = new HttpClient(new ClientPortHandler(server)) { BaseAddress = new Uri("http://client-port"), Timeout = timeout ?? TimeLimit };
         Address = server.Url;
         _advice = $" {ClientPortHandler.BehindNats}";
+    }
+
+    private AdminClient(HttpMessageHandler handler, Uri address, TimeSpan? timeout, TimeProvider time)
+    {
+        // The client's own timeout would go by the system's clock.
+        _http = new HttpClient(handler) { BaseAddress = address, Timeout = Timeout.InfiniteTimeSpan };
+        (_timeout, Time, Address) = (timeout ?? TimeLimit, time, address.ToString());
     }
 
     /// <summary>The server's address, without a login.</summary>
     public string Address { get; }
 
+    /// <summary>Measures the timeout, and the pauses between repeated requests.</summary>
+    public TimeProvider Time { get; }
+
     public Task<AdminAnswer> ClusterAsync(CancellationToken cancellation) => GetAsync("cluster", cancellation);
 
     /// <param name="page">Path below <c>/bayou</c>, with its query.</param>
     /// <param name="cancellation">Cancels the request.</param>
-    public Task<AdminAnswer> GetAsync(string page, CancellationToken cancellation) => SendAsync(_http.GetAsync($"/bayou/{page}", cancellation), cancellation);
+    public Task<AdminAnswer> GetAsync(string page, CancellationToken cancellation) =>
+        SendAsync(LimitAsync(limit => _http.GetAsync($"/bayou/{page}", limit), cancellation), cancellation);
 
     /// <summary>Reads a page with a query. Parameters without a value are not sent.</summary>
     public Task<AdminAnswer> GetAsync(string page, IReadOnlyDictionary<string, object?> query, CancellationToken cancellation) => GetAsync(
@@ -57,14 +69,17 @@ internal sealed class AdminClient : IDisposable
         cancellation);
 
     /// <summary>Posts an action, by its path below <c>/bayou</c>. Null properties are not sent.</summary>
-    public Task<AdminAnswer> ActAsync(string action, IReadOnlyDictionary<string, object?> request, CancellationToken cancellation) => SendAsync(
-        _http.PostAsJsonAsync($"/bayou/{action}", request.Where(property => property.Value is not null).ToDictionary(), cancellation), cancellation);
+    public Task<AdminAnswer> ActAsync(string action, IReadOnlyDictionary<string, object?> request, CancellationToken cancellation)
+    {
+        var given = request.Where(property => property.Value is not null).ToDictionary();
+        return SendAsync(LimitAsync(limit => _http.PostAsJsonAsync($"/bayou/{action}", given, limit), cancellation), cancellation);
+    }
 
     /// <summary>Requests a file, by its path below <c>/bayou</c>. Returns either a stream of the download or the server's refusal.</summary>
     public async Task<(Stream? File, AdminAnswer? Refusal)> DownloadAsync(string path, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"/bayou/{path}");
-        var sending = _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+        var sending = LimitAsync(limit => _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit), cancellation);
         await Task.WhenAny(sending);
         return sending is { IsCompletedSuccessfully: true, Result.IsSuccessStatusCode: true }
             ? (await sending.Result.Content.ReadAsStreamAsync(cancellation), null)
@@ -74,6 +89,13 @@ internal sealed class AdminClient : IDisposable
     public void Dispose() => _http.Dispose();
 
     private static string TextOf(object value) => FormattableString.Invariant(value is DateTimeOffset time ? $"{time:O}" : (FormattableString)$"{value}");
+
+    private async Task<HttpResponseMessage> LimitAsync(Func<CancellationToken, Task<HttpResponseMessage>> send, CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(_timeout, Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        return await send(limit.Token);
+    }
 
     private async Task<AdminAnswer> SendAsync(Task<HttpResponseMessage> sending, CancellationToken cancellation)
     {
@@ -90,7 +112,7 @@ internal sealed class AdminClient : IDisposable
         }
         catch (TaskCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            throw new HttpRequestException($"No answer within {_http.Timeout.TotalSeconds} seconds.{_advice}", exception);
+            throw new HttpRequestException($"No answer within {_timeout.TotalSeconds} seconds.{_advice}", exception);
         }
     }
 }

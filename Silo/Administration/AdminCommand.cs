@@ -18,14 +18,18 @@ internal static class AdminCommand
     ];
 
     /// <summary>Runs a command line that it handles; returns an <see cref="AdminExitCode"/>.</summary>
-    public static async Task<int> RunAsync(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
+    public static async Task<int> RunAsync(IReadOnlyList<string> args, TextWriter output, TextWriter errors, CommandEnvironment? outside = null)
     {
-        var parsed = Create(output, errors).Parse(args);
+        var parsed = Create(output, errors, outside).Parse(args);
+        var invocation = new InvocationConfiguration { Output = output, Error = errors, EnableDefaultExceptionHandler = false };
+        if (outside is { HeedsSignals: false })
+        {
+            invocation.ProcessTerminationTimeout = null;
+        }
+
         try
         {
-            return UsageErrors.TryWrite(parsed, errors)
-                ? AdminExitCode.Usage
-                : await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors, EnableDefaultExceptionHandler = false });
+            return UsageErrors.TryWrite(parsed, errors) ? AdminExitCode.Usage : await parsed.InvokeAsync(invocation);
         }
         catch (AdminUsageException exception)
         {
@@ -45,9 +49,9 @@ internal static class AdminCommand
     }
 
     /// <summary>Creates all commands, with their options.</summary>
-    internal static RootCommand Create(TextWriter output, TextWriter errors)
+    internal static RootCommand Create(TextWriter output, TextWriter errors, CommandEnvironment? outside = null)
     {
-        var console = new AdminConsole(output, errors);
+        var console = new AdminConsole(output, errors, outside ?? CommandEnvironment.OfProcess());
         var messaging = new MessagingConsole(output, errors);
         return new RootCommand("A messaging server for NATS and NATS Streaming clients.")
         {

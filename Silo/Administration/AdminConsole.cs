@@ -1,15 +1,16 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
+using Bayou.Silo.Backups;
 using Bayou.Silo.Commands;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Administration;
 
 /// <summary>Common part of the commands for a running server: choice of the server, output of its answer, and the exit code.</summary>
-internal sealed class AdminConsole(TextWriter output, TextWriter errors)
+internal sealed class AdminConsole(TextWriter output, TextWriter errors, CommandEnvironment outside)
 {
-    private const string DefaultServer = "http://127.0.0.1:8222";
+    public const string DefaultServer = "http://127.0.0.1:8222";
 
     private readonly NatsLogin _login = new();
     private readonly Option<string?> _server = new("--server", "-s")
@@ -33,6 +34,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     public TextWriter Output => output;
 
     public TextWriter Errors => errors;
+
+    public IBackupFiles Files => outside.Files;
 
     /// <summary>Adds the common options to a command and its subcommands.</summary>
     public Command Extend(Command command)
@@ -58,8 +61,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         {
             named ??= _login.IsChosen(parse) ? null : DefaultServer;
             return named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
-                ? new AdminClient(new Uri(named), timeout)
-                : new AdminClient(_login.Read(parse, named, timeout), timeout);
+                ? new AdminClient(new Uri(named), timeout, outside)
+                : new AdminClient(_login.Read(parse, named, timeout), timeout, outside.Time);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
         {

@@ -55,7 +55,7 @@ internal sealed class BackupCommand(AdminConsole console)
     }
 
     /// <summary>Saves the backup, and returns when it was taken and a line about it.</summary>
-    private static (DateTimeOffset TakenAt, string Line) Save(Stream answer, string file)
+    private (DateTimeOffset TakenAt, string Line) Save(Stream answer, string file)
     {
         if (file == StandardOutput)
         {
@@ -70,19 +70,19 @@ internal sealed class BackupCommand(AdminConsole console)
         {
             BackupSummary saved;
             BackupReader reader;
-            using (var output = File.Create(unfinished))
+            using (var output = console.Files.Create(unfinished))
             {
                 reader = new BackupReader(answer, output);
                 saved = reader.ReadToEnd();
-                output.Flush(flushToDisk: true);
+                console.Files.Sync(output);
             }
 
-            File.Move(unfinished, file, overwrite: true);
+            console.Files.Replace(unfinished, file);
             return (reader.TakenAt, $"Saved. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
         }
         catch (IOException)
         {
-            File.Delete(unfinished);
+            console.Files.Delete(unfinished);
             throw;
         }
     }
@@ -100,7 +100,7 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> AddAsync(ParseResult parse, string place, AdminClient client, CancellationToken cancellation)
     {
-        using var folder = BackupPlace.Open(place);
+        using var folder = BackupPlace.Open(place, console.Files);
         var added = await new BackupRepository(folder).AddAsync(
             new RemoteBackupSource(client, cancellation), parse.GetValue(_channel) ?? ChannelPattern.All, parse.GetValue(_keep), console.Errors.WriteLine);
         var generation = added.Generation;
@@ -131,7 +131,7 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> ListAsync(string place, bool verifies)
     {
-        using var folder = BackupPlace.Open(place);
+        using var folder = BackupPlace.Open(place, console.Files);
         var repository = new BackupRepository(folder);
         var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
         var (table, results, faults) = (new TextTable("GENERATION", "STREAMS", "BYTES", "STATE"), new Dictionary<string, string?>(), new List<string>());

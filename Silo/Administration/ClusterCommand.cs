@@ -122,9 +122,9 @@ internal sealed class ClusterCommand(AdminConsole console)
     private async Task<int> WaitAsync(ParseResult parse, string node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
         using var client = console.Connect(parse);
-        var start = TimeProvider.System.GetTimestamp();
+        var start = client.Time.GetTimestamp();
         var isOwn = false;
-        while (TimeProvider.System.GetElapsedTime(start).TotalSeconds < parse.GetValue(_timeout))
+        while (client.Time.GetElapsedTime(start).TotalSeconds < parse.GetValue(_timeout))
         {
             try
             {
@@ -145,7 +145,7 @@ internal sealed class ClusterCommand(AdminConsole console)
                 // The server may be busy or restarting.
             }
 
-            await Task.Delay(Pause, cancellation);
+            await Task.Delay(Pause, client.Time, cancellation);
         }
 
         await console.Errors.WriteLineAsync($"Not done after {parse.GetValue(_timeout)} seconds; the server continues.");

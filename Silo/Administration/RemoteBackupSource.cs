@@ -24,10 +24,10 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
 
     private async Task<ReadOnlyMemory<byte>> FetchAsync(string step)
     {
-        var begun = TimeProvider.System.GetTimestamp();
+        var begun = client.Time.GetTimestamp();
         while (true)
         {
-            var mayRepeat = _hasAnswered && TimeProvider.System.GetElapsedTime(begun) < Patience;
+            var mayRepeat = _hasAnswered && client.Time.GetElapsedTime(begun) < Patience;
             try
             {
                 var (file, refusal) = await client.DownloadAsync($"backup/{step}", cancellation);
@@ -46,7 +46,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
                 // The server is restarting, or the connection moves to another one.
             }
 
-            await Task.Delay(Pause, cancellation);
+            await Task.Delay(Pause, client.Time, cancellation);
         }
     }
 

@@ -11,12 +11,13 @@ internal sealed class BackupPlace
     private readonly Option<string?> _generation = new("--generation") { Description = "Name of a generation (default: the newest)", HelpName = "name" };
 
     /// <summary>Whether a place is a directory or a bucket, and not a single file.</summary>
-    public static bool IsRepository(string place) => place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || Directory.Exists(place);
+    public static bool IsRepository(string place, IBackupFiles files) =>
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || files.IsFolder(place);
 
-    public static IBackupFolder Open(string place) =>
+    public static IBackupFolder Open(string place, IBackupFiles files) =>
         place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? BucketFolder.Open(place)
         : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
-        : new DirectoryFolder(place);
+        : files.OpenFolder(place);
 
     /// <summary>Reads every piece of a generation.</summary>
     /// <exception cref="IOException">One is missing or damaged.</exception>

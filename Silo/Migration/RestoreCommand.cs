@@ -2,9 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Grains.Backups;
+using Bayou.Grains.Migration;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Silo.Backups;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Migration;
 
@@ -35,23 +37,25 @@ internal static class RestoreCommand
     });
 
     /// <summary>Returns the exit code: 0, or 1 for a backup that cannot be restored, or 2 for a wrong command line.</summary>
-    public static Task<int> RunAsync(IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error)
+    public static Task<int> RunAsync(
+        IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error, CommandEnvironment? outside = null)
     {
+        outside ??= CommandEnvironment.OfProcess();
         var place = new BackupPlace();
         return StoreCommand.RunAsync(
-            CreateCommand(place), arguments, environment, output, error, (parsed, options) => RestoreAsync(parsed, place, options, output));
+            CreateCommand(place), arguments, environment, output, error, (parsed, options) => RestoreAsync(parsed, place, options, output, outside));
     }
 
-    private static async Task RestoreAsync(ParseResult parsed, BackupPlace place, ServerOptions options, TextWriter output)
+    private static async Task RestoreAsync(ParseResult parsed, BackupPlace place, ServerOptions options, TextWriter output, CommandEnvironment outside)
     {
         var from = parsed.GetValue(FromOption)!;
-        using var folder = BackupPlace.IsRepository(from) ? BackupPlace.Open(from) : null;
+        using var folder = BackupPlace.IsRepository(from, outside.Files) ? BackupPlace.Open(from, outside.Files) : null;
         var generation = folder is null ? null : await place.SelectAsync(parsed, folder);
         await (generation is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(generation));
-        await using var source = generation is not null ? GenerationStream.Open(generation, isStateFirst: false)
+        await using var source = generation is not null ? outside.ForBlockingReads(GenerationStream.Open(generation, isStateFirst: false))
             : place.IsChosen(parsed) ? throw new IOException("A file is restored whole. Generations, accounts and streams are chosen in a directory or bucket.")
             : from == "-" ? Console.OpenStandardInput()
-            : File.OpenRead(from);
+            : outside.Files.OpenRead(from);
         var backup = new BackupReader(source);
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{backup.ClusterId}\", of {backup.TakenAt:u}"));
         if (backup.ClusterId != options.Streaming.ClusterId)
@@ -59,18 +63,20 @@ internal static class RestoreCommand
             throw new IOException($"The server's cluster id would be \"{options.Streaming.ClusterId}\": configure the same one (-cid).");
         }
 
-        await using var target = await ImportTargets.CreateAsync(options);
+        await using var target = await outside.CreateStore(options);
         var (restored, guessed) = (default(BackupSummary), new List<string>());
-        await NewStore.FillAsync(target, options, writer => restored = writer.Restore(backup, stream =>
-        {
-            guessed.Add(stream);
-            return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
-        }));
+        await NewStore.FillAsync(target, options, Write, outside.Time, outside.Serializers);
         await output.WriteLineAsync($"Restored into {options.StoreLocation}. {restored.Noun}: {restored.Channels}, messages: {restored.Messages}");
         foreach (var stream in guessed)
         {
             await output.WriteLineAsync(
                 $"Stream {stream}: an older version made the backup, and left out its settings. Set its subjects and limits with \"nats stream edit\".");
         }
+
+        void Write(ImportWriter writer) => restored = writer.Restore(backup, stream =>
+        {
+            guessed.Add(stream);
+            return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
+        });
     }
 }

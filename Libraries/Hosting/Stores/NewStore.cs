@@ -15,16 +15,18 @@ namespace Bayou.Hosting.Stores;
 /// <summary>Fills the store for an import or a restore.</summary>
 internal static class NewStore
 {
-    /// <summary>Fills the store through <paramref name="write"/>, and completes it.</summary>
-    public static async Task FillAsync(IImportTarget target, ServerOptions options, Action<ImportWriter> write)
+    /// <summary>Fills the store through <paramref name="write"/>, and completes it. Serializers are built unless the caller has them.</summary>
+    public static async Task FillAsync(
+        IImportTarget target, ServerOptions options, Action<ImportWriter> write, TimeProvider? time = null, IServiceProvider? serializers = null)
     {
-        await using (var silo = SiloContainer.BuildSerializers())
+        await using (var own = serializers is null ? SiloContainer.BuildSerializers() : null)
         {
+            var silo = serializers ?? own!;
             var writer = new ImportWriter(
                 target.Store,
                 ClusterServices.SettingsOf(options with { Peers = options.Peers?.For(target.Store.Identity.Silo) }),
                 options.Replicas,
-                new SessionEpoch((ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()),
+                new SessionEpoch((ulong)(time ?? TimeProvider.System).GetUtcNow().ToUnixTimeMilliseconds()),
                 NewSecret,
                 silo.GetRequiredService<IGrainStorageSerializer>(),
                 (grain, key) => GrainId.Create(silo.GetRequiredService<GrainTypeResolver>().GetGrainType(grain), key),

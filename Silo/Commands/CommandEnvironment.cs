@@ -1,0 +1,39 @@
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
+using Bayou.Silo.Backups;
+using Bayou.Silo.Migration;
+
+namespace Bayou.Silo.Commands;
+
+/// <summary>Time, network, files and stores of the commands for backups, restores and the monitoring port, so that a simulation can replace them.</summary>
+internal sealed record CommandEnvironment
+{
+    public required TimeProvider Time { get; init; }
+
+    /// <summary>Makes the handler that carries requests to a monitoring port.</summary>
+    public required Func<HttpMessageHandler> CreateHttpHandler { get; init; }
+
+    public required IBackupFiles Files { get; init; }
+
+    /// <summary>Creates the store for a restore; throws <see cref="IOException"/> if there is one.</summary>
+    public required Func<ServerOptions, Task<IImportTarget>> CreateStore { get; init; }
+
+    /// <summary>Whether Ctrl+C and SIGTERM cancel the command.</summary>
+    public bool HeedsSignals { get; init; }
+
+    /// <summary>Wraps a stream that other work fills, for a reader that blocks until there are bytes.</summary>
+    public Func<Stream, Stream> ForBlockingReads { get; init; } = static stream => stream;
+
+    /// <summary>Orleans' serializers, where many restores share them; null to build them for each.</summary>
+    public IServiceProvider? Serializers { get; init; }
+
+    /// <summary>This process's clock, network, files and signals.</summary>
+    public static CommandEnvironment OfProcess() => new()
+    {
+        Time = TimeProvider.System,
+        CreateHttpHandler = static () => new HttpClientHandler(),
+        Files = new LocalBackupFiles(),
+        CreateStore = ImportTargets.CreateAsync,
+        HeedsSignals = true,
+    };
+}
