@@ -13,6 +13,9 @@ internal sealed class NameTable
     private readonly SortedDictionary<string, FileContent?> _durable = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, List<NameChange>> _unsynced = new(StringComparer.Ordinal);
 
+    /// <summary>Every file and directory, by name.</summary>
+    public IEnumerable<KeyValuePair<string, FileContent?>> All => _names;
+
     /// <summary>Every file, by name.</summary>
     public IEnumerable<KeyValuePair<string, FileContent>> Files => _names.Where(static pair => pair.Value is not null)!;
 

@@ -86,6 +86,19 @@ public sealed class VirtualDisk
         return new VirtualDisk(Name, Random, image.Names.CloneDurable()) { SyncTime = SyncTime, Capacity = Capacity };
     }
 
+    /// <summary>Takes over all files of another disk in one durable step, as the rename of a directory would. What was not synced in them stays so.</summary>
+    public void MoveIn(VirtualDisk filled)
+    {
+        ArgumentNullException.ThrowIfNull(filled);
+        foreach (var (path, file) in filled.Names.All)
+        {
+            Names.Add(path, file);
+        }
+
+        Names.SyncAll();
+        ChangeCount += filled.ChangeCount;
+    }
+
     internal bool HasRoomFor(FileContent file, long length) =>
         ForeignBytes == 0 || length - (file.SectorCount * (long)FileContent.SectorBytes) <= FreeBytes;
 
