@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Links;
 
@@ -9,20 +9,14 @@ namespace Bayou.Links;
 public sealed record LinkAddress(EndPoint EndPoint, Guid Ticket = default)
 {
     /// <summary>Opens a connection for one kind of call.</summary>
-    public async Task<Socket> ConnectAsync(PortUse use, CancellationToken cancellation)
+    public async Task<ISocket> ConnectAsync(INetwork network, PortUse use, CancellationToken cancellation)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = await network.ConnectAsync(EndPoint, new CallOptions(Limits: use == PortUse.Link ? LinkSocket.Limits : null), cancellation);
         try
         {
-            if (use == PortUse.Link)
-            {
-                LinkSocket.SetUp(socket);
-            }
-
-            await socket.ConnectAsync(EndPoint, cancellation);
             if (Ticket != Guid.Empty)
             {
-                await socket.SendAsync(PortPreamble.Encode(use, Ticket), cancellation);
+                await socket.SendAllAsync(PortPreamble.Encode(use, Ticket));
             }
 
             return socket;

@@ -1,5 +1,5 @@
 using System.Net.Security;
-using System.Net.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Links;
 
@@ -20,21 +20,21 @@ public sealed record LinkEncryption(Func<SslServerAuthenticationOptions> Accept,
     public Func<bool> CallsPlain { get; init; } = static () => false;
 
     /// <summary>Opens the stream of an incoming connection, with TLS if configured. The stream owns the socket.</summary>
-    internal static async Task<Stream> AcceptAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation)
+    internal static async Task<Stream> AcceptAsync(LinkEncryption? encryption, ISocket socket, CancellationToken cancellation)
     {
         var first = new byte[1];
         var isPlain = encryption is null
-            || (encryption.AcceptsPlain() && await socket.ReceiveAsync(first, SocketFlags.Peek, cancellation) > 0 && first[0] != HandshakeMark);
+            || (encryption.AcceptsPlain() && await socket.PeekAsync(first, cancellation) > 0 && first[0] != HandshakeMark);
         return await OpenAsync(socket, isPlain ? null : secured => secured.AuthenticateAsServerAsync(encryption!.Accept(), cancellation));
     }
 
     /// <summary>Opens the stream of an outgoing connection, with TLS if configured. The stream owns the socket.</summary>
-    internal static Task<Stream> CallAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) => OpenAsync(
+    internal static Task<Stream> CallAsync(LinkEncryption? encryption, ISocket socket, CancellationToken cancellation) => OpenAsync(
         socket, encryption is null || encryption.CallsPlain() ? null : secured => secured.AuthenticateAsClientAsync(encryption.Call(), cancellation));
 
-    private static async Task<Stream> OpenAsync(Socket socket, Func<SslStream, Task>? handshake)
+    private static async Task<Stream> OpenAsync(ISocket socket, Func<SslStream, Task>? handshake)
     {
-        var plain = new NetworkStream(socket, ownsSocket: true);
+        var plain = socket.OpenStream(ownsSocket: true);
         if (handshake is null)
         {
             return plain;

@@ -90,12 +90,12 @@ internal sealed partial class LinkLane(
     private async Task<Stream> ConnectAsync(CancellationToken cancellation)
     {
         var target = address() ?? throw new IOException("its address is not known yet");
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limited.CancelAfter(options.ConnectTimeout);
-        var socket = await target.ConnectAsync(PortUse.Link, limited.Token);
+        using var timeout = new CancellationTokenSource(options.ConnectTimeout, time);
+        using var limited = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        var socket = await target.ConnectAsync(options.Network, PortUse.Link, limited.Token);
         try
         {
-            limited.CancelAfter(options.GreetingTimeout);
+            timeout.CancelAfter(options.GreetingTimeout);
             var stream = await LinkEncryption.CallAsync(options.Encryption, socket, limited.Token);
             await stream.WriteAsync(_greeting, limited.Token);
             if (await LinkGreeting.ReadAnswerAsync(stream, limited.Token) is { } refusal)

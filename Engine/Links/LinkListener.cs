@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -11,6 +12,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
     private readonly LinkOptions _options;
     private readonly Action<string, ReadOnlyMemory<byte>> _onFrame;
     private readonly Action<OutboundFrames, ReadOnlyMemory<byte>> _onRequest;
+    private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly PeerPort? _port;
     private readonly CancellationTokenSource _stopping = new();
@@ -26,8 +28,9 @@ internal sealed partial class LinkListener : IAsyncDisposable
         _options = options;
         _onFrame = onFrame;
         _onRequest = onRequest;
+        _time = time;
         _logger = logger;
-        _port = options.Listen is { } address ? PeerPort.Open("peers", address, time, logger) : null;
+        _port = options.Listen is { } address ? PeerPort.Open("peers", address, options.Network, time, logger) : null;
     }
 
     /// <summary>The address with the port actually bound; null if the listener has no port of its own.</summary>
@@ -44,7 +47,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
     }
 
     /// <summary>Serves a connection. Before the start and after disposal it closes the socket instead.</summary>
-    public void Take(Socket caller)
+    public void Take(ISocket caller)
     {
         Task call;
         lock (_gate)
@@ -84,7 +87,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
     }
 
-    private async Task ServeAsync(Socket caller)
+    private async Task ServeAsync(ISocket caller)
     {
         using var owned = caller;
         string? name = null;
@@ -121,23 +124,18 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
     }
 
-    private async Task<Stream> OpenAsync(Socket caller)
+    private async Task<Stream> OpenAsync(ISocket caller)
     {
-        using var limited = LimitConnecting();
+        using var timeout = new CancellationTokenSource(_options.GreetingTimeout, _time);
+        using var limited = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stopping.Token);
         return await LinkEncryption.AcceptAsync(_options.Encryption, caller, limited.Token);
     }
 
     private async Task<LinkGreeting> GreetAsync(Stream stream)
     {
-        using var limited = LimitConnecting();
+        using var timeout = new CancellationTokenSource(_options.GreetingTimeout, _time);
+        using var limited = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stopping.Token);
         return await LinkGreeting.ReadAsync(stream, limited.Token);
-    }
-
-    private CancellationTokenSource LimitConnecting()
-    {
-        var limited = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        limited.CancelAfter(_options.GreetingTimeout);
-        return limited;
     }
 
     private async Task AnswerAsync(Stream stream)

@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Links;
 
@@ -12,11 +12,14 @@ public sealed record LinkOptions
     /// <summary>This silo's name among its peers.</summary>
     public required string Name { get; init; }
 
+    /// <summary>Opens the port and the connections. Default: the system's sockets.</summary>
+    public INetwork Network { get; init; } = SystemNetwork.Instance;
+
     /// <summary>Where to listen, if the process listens. Port 0 takes a free port; null if all connections come over the route port.</summary>
     public IPEndPoint? Listen { get; init; } = new(IPAddress.Loopback, 0);
 
     /// <summary>Takes each caller of <see cref="Listen"/>, and closes it or passes it to the given action. Default: all are passed.</summary>
-    public Action<Socket, Action<Socket>> Admit { get; init; } = static (caller, take) => take(caller);
+    public Action<ISocket, Action<ISocket>> Admit { get; init; } = static (caller, take) => take(caller);
 
     /// <summary>How links are encrypted; null for not at all.</summary>
     public LinkEncryption? Encryption { get; init; }

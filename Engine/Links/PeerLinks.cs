@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -36,7 +36,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
     public IPEndPoint? Endpoint => _listener.Endpoint;
 
     /// <summary>Serves a connection that came in over the route port.</summary>
-    public void Take(Socket caller) => _listener.Take(caller);
+    public void Take(ISocket caller) => _listener.Take(caller);
 
     /// <summary>The address at which a peer cannot be reached, and why; null if it accepts connections, or was not tried yet. Any thread.</summary>
     public string? FailureOf(string peer) =>

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -12,46 +13,30 @@ public sealed partial class PeerPort : IAsyncDisposable
 
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Socket _socket;
+    private readonly IPort _port;
     private readonly CancellationTokenSource _stopping = new();
     private Task _accepting = Task.CompletedTask;
     private int _isClosed;
 
     /// <summary>Binds the port at once; connections are accepted after <see cref="Start"/>.</summary>
     /// <exception cref="SocketException">The address is taken, or is not one of this machine.</exception>
-    public PeerPort(IPEndPoint address, TimeProvider time, ILogger logger)
+    public PeerPort(IPEndPoint address, INetwork network, TimeProvider time, ILogger logger)
     {
         _time = time;
         _logger = logger;
-        _socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (address.Address.Equals(IPAddress.IPv6Any))
-            {
-                _socket.DualMode = true;
-            }
-
-            _socket.Bind(address);
-            _socket.Listen();
-            Endpoint = (IPEndPoint)_socket.LocalEndPoint!;
-        }
-        catch (SocketException)
-        {
-            _socket.Dispose();
-            throw;
-        }
+        _port = network.Listen(address);
     }
 
     /// <summary>The address, with the port actually bound.</summary>
-    public IPEndPoint Endpoint { get; }
+    public IPEndPoint Endpoint => _port.Endpoint;
 
     /// <summary>Opens a port; <paramref name="callers"/> names its callers in the message of a failure.</summary>
     /// <exception cref="IOException">The address is taken, or is not one of this machine.</exception>
-    public static PeerPort Open(string callers, IPEndPoint address, TimeProvider time, ILogger logger)
+    public static PeerPort Open(string callers, IPEndPoint address, INetwork network, TimeProvider time, ILogger logger)
     {
         try
         {
-            return new PeerPort(address, time, logger);
+            return new PeerPort(address, network, time, logger);
         }
         catch (SocketException exception)
         {
@@ -60,7 +45,7 @@ public sealed partial class PeerPort : IAsyncDisposable
     }
 
     /// <summary>Begins to accept. <paramref name="take"/> owns each socket, and must neither block nor throw.</summary>
-    public void Start(Action<Socket> take) => _accepting = AcceptAsync(take);
+    public void Start(Action<ISocket> take) => _accepting = AcceptAsync(take);
 
     /// <summary>Closes the port. Connections that were handed on stay open.</summary>
     public async ValueTask DisposeAsync()
@@ -68,20 +53,20 @@ public sealed partial class PeerPort : IAsyncDisposable
         if (Interlocked.Exchange(ref _isClosed, 1) == 0)
         {
             await _stopping.CancelAsync();
-            _socket.Dispose();
+            _port.Dispose();
             await _accepting;
             _stopping.Dispose();
         }
     }
 
-    private async Task AcceptAsync(Action<Socket> take)
+    private async Task AcceptAsync(Action<ISocket> take)
     {
         var pause = FirstPause;
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                take(await _socket.AcceptAsync(_stopping.Token));
+                take(await _port.AcceptAsync(_stopping.Token));
                 pause = FirstPause;
             }
             catch (Exception exception) when (_stopping.IsCancellationRequested

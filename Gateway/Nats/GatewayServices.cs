@@ -1,4 +1,3 @@
-using System.Net;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
@@ -17,6 +16,7 @@ using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Gateway.Transports.WebSockets;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -39,6 +39,7 @@ public static class GatewayServices
     public static IServiceCollection AddGateway(this IServiceCollection services, GatewayOptions options)
     {
         services.TryAddSingleton(TimeProvider.System);
+        services.TryAddSingleton(SystemNetwork.Instance);
         services.TryAddSingleton(options);
         services.TryAddSingleton<ReloadableSettings>();
         services.TryAddSingleton<CurrentSettings>(static provider => provider.GetRequiredService<ReloadableSettings>());
@@ -125,8 +126,8 @@ public static class GatewayServices
         services.AddSingleton<IConnectionListenerFactory>(static provider => provider.GetRequiredService<GatewayListeners>());
         services.TryAddSingleton(
             static provider => new GatewayEndpoints(provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<ConfiguredEndpoints>()));
-        services.TryAddSingleton(
-            static provider => CreateAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
+        services.TryAddSingleton(static provider => CreateAddresses(
+            provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>(), provider.GetRequiredService<INetwork>()));
         services.AddSingleton<ReceiveBufferPool>();
         services.AddSingleton<IMemoryPoolFactory<byte>>(static provider => provider.GetRequiredService<ReceiveBufferPool>());
         services.AddSingleton<IStartupFilter, HandshakeEnd>();
@@ -141,7 +142,7 @@ public static class GatewayServices
         services.TryAddSingleton<RouteAuthenticator>();
         services.TryAddSingleton<RouteConnectionFactory>();
         services.TryAddSingleton<RouteConnectionHandler>();
-        services.TryAddSingleton<RouteConnector.HostLookup>(Dns.GetHostAddressesAsync);
+        services.TryAddSingleton<RouteConnector.HostLookup>(static provider => provider.GetRequiredService<INetwork>().ResolveAsync);
         services.TryAddSingleton<RouteConnector>();
         services.TryAddSingleton<RouteDialer>();
         services.AddHostedService<RouteServer>();
@@ -177,7 +178,9 @@ public static class GatewayServices
         services.TryAddSingleton(provider => new UplinkClient(
             options,
             provider.GetRequiredService<Uplink>(),
-            new UplinkConnector(options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<TimeProvider>()),
+            new UplinkConnector(
+                options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<INetwork>(),
+                provider.GetRequiredService<TimeProvider>()),
             provider.GetRequiredService<PeerServices>()));
         services.AddHostedService(static provider => provider.GetRequiredService<UplinkClient>());
     }
@@ -196,9 +199,10 @@ public static class GatewayServices
         return accounts;
     }
 
-    private static AdvertisedAddresses CreateAddresses(CurrentSettings settings, GatewayEndpoints endpoints) =>
+    private static AdvertisedAddresses CreateAddresses(CurrentSettings settings, GatewayEndpoints endpoints, INetwork network) =>
         new(settings, () => endpoints.Client.Port, () => endpoints.Cluster?.Port ?? 0)
         {
+            Network = network,
             WebSocketPort = () => endpoints.WebSocket?.Port ?? 0,
             LeafPort = () => endpoints.Leaves?.Port ?? 0,
             SuperClusterPort = () => endpoints.SuperCluster?.Port ?? 0,

@@ -1,8 +1,8 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Text.Json;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Hosting;
 
@@ -18,7 +18,7 @@ internal static class PortsFile
     public static bool AreSame(string directory, string? other) => other is not null && Path.GetFullPath(PathIn(directory)) == Path.GetFullPath(PathIn(other));
 
     /// <summary>Every address under which each listener is reached.</summary>
-    public static string Describe(GatewayEndpoints endpoints, GatewayOptions options)
+    public static string Describe(GatewayEndpoints endpoints, GatewayOptions options, INetwork network)
     {
         var clients = options is { Tls: not null, AllowNonTls: false } ? "tls" : "nats";
         (string Name, string Scheme, IPEndPoint? Endpoint)[] listeners =
@@ -32,12 +32,10 @@ internal static class PortsFile
             ("mqtt", options.Mqtt.Tls is null ? "mqtt" : "mqtts", endpoints.Mqtt),
         ];
         return JsonSerializer.Serialize(listeners.Where(static one => one.Endpoint is not null)
-            .ToDictionary(static one => one.Name, static one => AddressesOf(one.Endpoint!).Select(address => $"{one.Scheme}://{address}").ToArray()));
+            .ToDictionary(static one => one.Name, one => AddressesOf(one.Endpoint!, network).Select(address => $"{one.Scheme}://{address}").ToArray()));
     }
 
-    private static IEnumerable<IPEndPoint> AddressesOf(IPEndPoint endpoint) =>
+    private static IEnumerable<IPEndPoint> AddressesOf(IPEndPoint endpoint, INetwork network) =>
         !endpoint.Address.Equals(IPAddress.Any) && !endpoint.Address.Equals(IPAddress.IPv6Any) ? [endpoint]
-        : NetworkInterface.GetAllNetworkInterfaces()
-            .SelectMany(static network => network.GetIPProperties().UnicastAddresses)
-            .Select(unicast => new IPEndPoint(unicast.Address, endpoint.Port));
+        : network.FindOwnAddresses().Select(address => new IPEndPoint(address, endpoint.Port));
 }

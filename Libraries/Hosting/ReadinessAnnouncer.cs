@@ -5,6 +5,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -18,6 +19,7 @@ internal sealed class ReadinessAnnouncer(
     ServerOptions options,
     ServerIdentity identity,
     GatewayEndpoints endpoints,
+    INetwork network,
     IHostApplicationLifetime application,
     ConfigReloader reloader,
     ILoggerFactory loggers,
@@ -130,7 +132,7 @@ internal sealed class ReadinessAnnouncer(
 
         if (options.PortsFileDirectory is { } directory)
         {
-            await File.WriteAllTextAsync(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, options.Gateway), stopping);
+            await File.WriteAllTextAsync(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, options.Gateway, network), stopping);
         }
 
         ServerLog.ServerReady(_server);

@@ -11,6 +11,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Ports;
 using Bayou.Hosting.Reloading;
 using Bayou.Links;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Configuration;
@@ -45,6 +46,7 @@ internal static class GatewayHost
             {
                 ClusterId = options.Streaming.ClusterId,
                 Name = provider.GetRequiredService<ServerIdentity>().Id,
+                Network = provider.GetRequiredService<INetwork>(),
                 Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<ReloadableSettings>()),
             },
             provider.GetRequiredService<TimeProvider>(),

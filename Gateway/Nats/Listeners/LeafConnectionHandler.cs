@@ -36,7 +36,7 @@ internal sealed class LeafConnectionHandler(LeafAcceptor acceptor, LeafDescripti
     {
         var (features, webSocket) = (connection.Features, connection.Features.Get<WebSocketTransport>());
         var receiving = webSocket?.ReceiveAsync() ?? Task.CompletedTask;
-        PacedTransport.LimitUnsent(features.Get<IConnectionSocketFeature>()?.Socket);
+        PacedTransport.LimitUnsent(connection.FindSocket());
         var greeted = features.Get<LeafInfo>();
         var greeting = greeted ?? description.Greet(isWebSocket: webSocket is not null);
         var certificate = features.Get<ITlsConnectionFeature>()?.ClientCertificate;

@@ -6,15 +6,17 @@ using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Peers;
 
 /// <summary>Opens connections to other servers whose TLS handshake, if there is one, comes first.</summary>
 /// <param name="kind">The kind of connection, for errors.</param>
 /// <param name="dialTimeout">Time for the TCP connection.</param>
+/// <param name="network">Opens the sockets.</param>
 /// <param name="pool">Memory to read into.</param>
 /// <param name="time">The clock.</param>
-internal sealed class PeerSockets(string kind, TimeSpan dialTimeout, ReceiveBufferPool pool, TimeProvider time)
+internal sealed class PeerSockets(string kind, TimeSpan dialTimeout, INetwork network, ReceiveBufferPool pool, TimeProvider time)
 {
     /// <summary>Whether the connections are for a <see cref="PacedTransport"/>.</summary>
     public bool ArePaced { get; init; }
@@ -23,12 +25,12 @@ internal sealed class PeerSockets(string kind, TimeSpan dialTimeout, ReceiveBuff
     /// <exception cref="IOException">The server cannot be reached, or one side rejects the other's certificate; the message says why.</exception>
     public async Task<DialedTransport> ConnectAsync(IPEndPoint server, TlsHandshake? tls, string host, CancellationToken stopping)
     {
-        var socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        ISocket? socket = null;
         try
         {
-            await WithinAsync(dialTimeout, token => socket.ConnectAsync(server, token).AsTask(), stopping);
+            await WithinAsync(dialTimeout, async token => socket = await network.ConnectAsync(server, new CallOptions(server.AddressFamily), token), stopping);
             PacedTransport.LimitUnsent(ArePaced ? socket : null);
-            Stream stream = new NetworkStream(socket, ownsSocket: true);
+            var stream = socket!.OpenStream(ownsSocket: true);
             if (tls is not null)
             {
                 var secured = new SslStream(stream, leaveInnerStreamOpen: false);
@@ -40,7 +42,7 @@ internal sealed class PeerSockets(string kind, TimeSpan dialTimeout, ReceiveBuff
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or AuthenticationException or IOException)
         {
-            socket.Dispose();
+            socket?.Dispose();
             stopping.ThrowIfCancellationRequested();
             throw new IOException(ReasonOf(e), e);
         }

@@ -1,12 +1,15 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Settings;
 
 /// <summary>The addresses that this server advertises: the configured ones, or else the listening addresses.</summary>
 internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> clientPort, Func<int> clusterPort)
 {
+    /// <summary>Knows the addresses of this machine.</summary>
+    public INetwork Network { private get; init; } = SystemNetwork.Instance;
+
     /// <summary>The port for clients that speak WebSocket.</summary>
     public Func<int> WebSocketPort { private get; init; } = static () => 0;
 
@@ -54,14 +57,12 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     /// <summary>The same for other clusters.</summary>
     public HostPort FindSuperClusterAddress() => FindOne(settings.Options.SuperCluster.Advertise, settings.Options.SuperCluster.Host, SuperClusterPort());
 
-    private static HostPort FindOne(string? advertise, IPAddress host, int port) =>
+    private HostPort FindOne(string? advertise, IPAddress host, int port) =>
         Find(advertise, port) ?? (IsAny(host) ? Find(FindAll(port).FirstOrDefault(), port) : null) ?? new HostPort(host.ToString(), port);
 
-    private static string[] FindAll(int port) =>
+    private string[] FindAll(int port) =>
     [
-        .. NetworkInterface.GetAllNetworkInterfaces()
-            .SelectMany(static network => network.GetIPProperties().UnicastAddresses)
-            .Select(static unicast => unicast.Address)
+        .. Network.FindOwnAddresses()
             .Where(static address => !IPAddress.IsLoopback(address) && !IsLinkLocal(address))
             .Select(address => new HostPort(address.ToString(), port).ToString()),
     ];

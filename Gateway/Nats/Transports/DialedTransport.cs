@@ -2,22 +2,22 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Transports;
 
 /// <summary>A connection that this server made, rather than accepted.</summary>
 internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
 {
-    private readonly Socket _socket;
+    private readonly ISocket _socket;
     private readonly Stream _stream;
     private readonly SslStream? _secured;
 
     /// <param name="socket">The socket under <paramref name="stream"/>.</param>
     /// <param name="stream">The connection, encrypted or not. The transport takes ownership of the stream, which owns the socket.</param>
     /// <param name="pool">Memory to read into.</param>
-    public DialedTransport(Socket socket, Stream stream, MemoryPool<byte> pool)
+    public DialedTransport(ISocket socket, Stream stream, MemoryPool<byte> pool)
     {
         _socket = socket;
         _stream = stream;
@@ -41,7 +41,7 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
     {
         if (_secured is null)
         {
-            _socket.Shutdown(SocketShutdown.Send);
+            _socket.EndOutput();
         }
         else
         {
@@ -49,7 +49,7 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
         }
     }
 
-    public void Abort() => _socket.Close(timeout: 0);
+    public void Abort() => _socket.Reset();
 
     /// <summary>Closes the connection; the peer can still read the bytes already written.</summary>
     public async ValueTask DisposeAsync()

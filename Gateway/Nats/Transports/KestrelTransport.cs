@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -19,14 +19,14 @@ internal sealed class KestrelTransport : IConnectionTransport
 
     private readonly ConnectionContext _context;
     private readonly PipeWriter _output;
-    private readonly Socket? _socket;
+    private readonly ISocket? _socket;
 
     public KestrelTransport(ConnectionContext context)
     {
         _context = context;
         _output = context.Transport.Output;
         var isPlain = context.Features.Get<ITlsHandshakeFeature>() is null;
-        _socket = isPlain ? context.Features.Get<IConnectionSocketFeature>()?.Socket : null;
+        _socket = isPlain ? context.FindSocket() : null;
     }
 
     public IPEndPoint? RemoteEndPoint => _context.RemoteEndPoint as IPEndPoint;
@@ -41,7 +41,7 @@ internal sealed class KestrelTransport : IConnectionTransport
     {
         if (_socket is not null)
         {
-            _socket.Shutdown(SocketShutdown.Send);
+            _socket.EndOutput();
         }
         else if (_context.Features.Get<ISslStreamFeature>() is { } encrypted)
         {

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Transports;
 
@@ -16,8 +16,6 @@ namespace Bayou.Gateway.Transports;
 internal sealed class PacedTransport(IConnectionTransport inner, double bytesPerSecond, TimeProvider time) : IConnectionTransport
 {
     public const int PieceBytes = 64 * 1024;
-
-    private const int LinuxNotSentLowWater = 25;
 
     /// <summary>Delay that a fast line may have, such as a pause of the process at its other end.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(1);
@@ -37,20 +35,7 @@ internal sealed class PacedTransport(IConnectionTransport inner, double bytesPer
     public bool IsSlow => _lag + (Volatile.Read(ref _waitingSince) is not 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero) > Tolerance;
 
     /// <summary>Keeps the system from taking megabytes that it cannot send yet, which nothing could overtake. Bytes on their way are not limited.</summary>
-    public static void LimitUnsent(Socket? socket)
-    {
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                socket?.SetRawSocketOption((int)SocketOptionLevel.Tcp, LinuxNotSentLowWater, BitConverter.GetBytes(2 * PieceBytes));
-            }
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // Some sandboxes lack the option, and a closed socket needs none.
-        }
-    }
+    public static void LimitUnsent(ISocket? socket) => socket?.LimitUnsent(2 * PieceBytes);
 
     /// <summary>Has a PONG written before the next bytes. True for the first that is owed, whose caller must see to it that there are next bytes.</summary>
     public bool OwePong() => Interlocked.Increment(ref _owedPongs) == 1;

@@ -1,7 +1,7 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Network;
 
 namespace Bayou.Hosting.Clustering;
 
@@ -12,7 +12,7 @@ internal static class AdvertisedAddress
     /// Returns the first that exists: the advertised address; the address on which this server listens for other servers; the local address towards the first
     /// route that resolves, or towards an uplink; the address of any network interface.
     /// </summary>
-    public static IPAddress Find(ClusterOptions cluster, IReadOnlyList<RouteUrl> uplinks)
+    public static IPAddress Find(ClusterOptions cluster, IReadOnlyList<RouteUrl> uplinks, INetwork network)
     {
         if (cluster.Advertise is { } advertise && IPEndPoint.TryParse(advertise, out var endpoint))
         {
@@ -25,16 +25,17 @@ internal static class AdvertisedAddress
         }
 
         // A NATS server on this machine says nothing about where the peers are.
-        return cluster.Routes.Select(TowardsRoute).FirstOrDefault(static address => address is not null)
-            ?? uplinks.Select(TowardsRoute).FirstOrDefault(static address => address is not null && !IPAddress.IsLoopback(address))
-            ?? OfAnyInterface();
+        return cluster.Routes.Select(route => Towards(route, network)).FirstOrDefault(static address => address is not null)
+            ?? uplinks.Select(uplink => Towards(uplink, network)).FirstOrDefault(static address => address is not null && !IPAddress.IsLoopback(address))
+            ?? PreferIPv4(network.FindOutwardAddresses().Where(static address => !address.IsIPv6LinkLocal))
+            ?? IPAddress.Loopback;
     }
 
-    private static IPAddress? TowardsRoute(RouteUrl route)
+    private static IPAddress? Towards(RouteUrl route, INetwork network)
     {
         try
         {
-            return PreferIPv4(Dns.GetHostAddresses(route.Host)) is { } target ? Towards(target) : null;
+            return PreferIPv4(network.Resolve(route.Host)) is { } target ? network.FindAddressTowards(target) : null;
         }
         catch (SocketException)
         {
@@ -42,20 +43,6 @@ internal static class AdvertisedAddress
             return null;
         }
     }
-
-    /// <summary>Finds the local address that leads to a target. The system chooses the interface without sending anything.</summary>
-    private static IPAddress Towards(IPAddress target)
-    {
-        using var probe = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        probe.Connect(target, 1);
-        return ((IPEndPoint)probe.LocalEndPoint!).Address;
-    }
-
-    private static IPAddress OfAnyInterface() => PreferIPv4(NetworkInterface.GetAllNetworkInterfaces()
-        .Where(network => network.OperationalStatus == OperationalStatus.Up && network.NetworkInterfaceType != NetworkInterfaceType.Loopback)
-        .SelectMany(network => network.GetIPProperties().UnicastAddresses)
-        .Select(address => address.Address)
-        .Where(address => !address.IsIPv6LinkLocal)) ?? IPAddress.Loopback;
 
     private static IPAddress? PreferIPv4(IEnumerable<IPAddress> addresses) =>
         addresses.OrderBy(address => address.AddressFamily == AddressFamily.InterNetworkV6).FirstOrDefault();

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
@@ -10,6 +9,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
 using Bayou.Records;
+using Bayou.Records.Network;
 using Bayou.Replication;
 using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
@@ -47,14 +47,7 @@ internal static class ClusterServices
         services.AddSingleton<SiloAddresses>();
         services.AddSingleton<PortAuthenticator>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloSockets>(provider, PortUse.Silo, options.Peers is not { ByRoutes: true }));
-        services.AddSingleton(provider => new SiloPorts(
-            options is { Peers: not null, Gateway.Cluster: { } cluster } ? AdvertisedAddress.Find(cluster, options.Gateway.Uplink.Urls) : IPAddress.Loopback,
-            OwnPort(options, options.SiloPort),
-            OwnPort(options, options.GatewayPort),
-            provider.GetRequiredService<SiloSockets>(),
-            provider.GetRequiredService<PortAuthenticator>(),
-            provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<SiloPorts>>()));
+        services.AddSingleton(provider => OpenSiloPorts(options, provider.GetRequiredService<INetwork>(), provider));
         if (options.Gateway.Cluster is not null)
         {
             services.AddForeignClients(options, store);
@@ -69,6 +62,18 @@ internal static class ClusterServices
         ServerLog.CannotRun(provider.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory), reason);
         provider.GetRequiredService<ProcessExit>()(1);
     };
+
+    private static SiloPorts OpenSiloPorts(ServerOptions options, INetwork network, IServiceProvider provider) => new(
+        options is { Peers: not null, Gateway.Cluster: { } cluster }
+            ? AdvertisedAddress.Find(cluster, options.Gateway.Uplink.Urls, network)
+            : IPAddress.Loopback,
+        OwnPort(options, options.SiloPort, network),
+        OwnPort(options, options.GatewayPort, network),
+        provider.GetRequiredService<SiloSockets>(),
+        provider.GetRequiredService<PortAuthenticator>(),
+        network,
+        provider.GetRequiredService<TimeProvider>(),
+        provider.GetRequiredService<ILogger<SiloPorts>>());
 
     private static void AddForeignClients(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
@@ -92,7 +97,8 @@ internal static class ClusterServices
             {
                 ClusterId = options.Streaming.ClusterId,
                 Name = options.Peers!.NodeId,
-                Listen = OwnPort(options, options.PeerPort),
+                Network = provider.GetRequiredService<INetwork>(),
+                Listen = OwnPort(options, options.PeerPort, provider.GetRequiredService<INetwork>()),
                 Admit = AdmitterOfLinks(provider.GetRequiredService<PortAuthenticator>()),
                 Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<ReloadableSettings>()),
             },
@@ -116,7 +122,7 @@ internal static class ClusterServices
         if (options.Gateway is { Uplink: { IsUsed: true } uplink, Cluster: { } cluster })
         {
             services.AddHostedService(provider => ActivatorUtilities.CreateInstance<PeerFinder>(
-                provider, AdvertisedAddress.Find(cluster, uplink.Urls), options.Streaming.ClusterId));
+                provider, AdvertisedAddress.Find(cluster, uplink.Urls, provider.GetRequiredService<INetwork>()), options.Streaming.ClusterId));
         }
 
         services.AddSingleton<DeathWatch>();
@@ -125,21 +131,21 @@ internal static class ClusterServices
         return services.AddSingleton<IResponderLease>(static provider => new ResponderLease(new Lazy<ReplicaHost>(provider.GetRequiredService<ReplicaHost>)));
     }
 
-    private static Action<Socket, Action<Socket>> AdmitterOfLinks(PortAuthenticator authenticator) =>
+    private static Action<ISocket, Action<ISocket>> AdmitterOfLinks(PortAuthenticator authenticator) =>
         (caller, take) => authenticator.Admit(PortUse.Link, caller, take);
 
     /// <summary>
     /// An endpoint to listen on besides the route port; null for none. It is the configured port, or any free one in a cluster that may have released servers,
     /// which cannot call the route port. A peer calls the address that this server's route came from, which may be IPv4 or IPv6.
     /// </summary>
-    private static IPEndPoint? OwnPort(ServerOptions options, int configured) => options.Peers is null || (options.Peers.ByRoutes && configured == 0)
-        ? null
-        : new IPEndPoint(
-            options.Gateway.Cluster?.Host switch
-            {
-                null => IPAddress.Loopback,
-                var host when host.Equals(IPAddress.IPv6Any) || (host.Equals(IPAddress.Any) && Socket.OSSupportsIPv6) => IPAddress.IPv6Any,
-                var host => host,
-            },
-            configured);
+    private static IPEndPoint? OwnPort(ServerOptions options, int configured, INetwork network)
+    {
+        var address = options.Gateway.Cluster?.Host switch
+        {
+            null => IPAddress.Loopback,
+            var host when host.Equals(IPAddress.IPv6Any) || (host.Equals(IPAddress.Any) && network.HasIPv6) => IPAddress.IPv6Any,
+            var host => host,
+        };
+        return options.Peers is null || (options.Peers.ByRoutes && configured == 0) ? null : new IPEndPoint(address, configured);
+    }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Net;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Configuration.Schema;
+using Bayou.Records.Network;
 
 namespace Bayou.Hosting.Configuration;
 
@@ -39,7 +40,7 @@ internal sealed record ConfigurationEnvironment
     {
         try
         {
-            return Dns.GetHostAddresses(host).FirstOrDefault();
+            return SystemNetwork.Instance.Resolve(host).FirstOrDefault();
         }
         catch (System.Net.Sockets.SocketException)
         {

@@ -5,6 +5,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
 using Bayou.Records;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Ports;
@@ -43,13 +44,13 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     public void Forget(string serverId) => _ticketless.TryRemove(serverId, out _);
 
     /// <summary>Passes a caller of the route port on: as a route, or by the kind of call that its preamble names.</summary>
-    public void Sort(Socket caller, Action<Socket> takeRoute, Action<PortUse, Socket> take) => _ = ReceiveAsync(caller, async () =>
+    public void Sort(ISocket caller, Action<ISocket> takeRoute, Action<PortUse, ISocket> take) => _ = ReceiveAsync(caller, async () =>
         await PeekAsync(caller, FirstWord) is not [PortPreamble.Mark, ..] ? () => takeRoute(caller)
         : await ReadPreambleAsync(caller) is { } use ? () => take(use, caller)
         : null);
 
     /// <summary>Passes a caller on whose port is for one kind of call.</summary>
-    public void Admit(PortUse use, Socket caller, Action<Socket> take) => _ = ReceiveAsync(caller, async () =>
+    public void Admit(PortUse use, ISocket caller, Action<ISocket> take) => _ = ReceiveAsync(caller, async () =>
     {
         var first = await PeekAsync(caller, PreambleLimit);
         var isAdmitted = first.Length > 0 && (PortPreamble.Begins(first) ? await ReadPreambleAsync(caller) == use : !NeedsTicket(use));
@@ -59,7 +60,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
 
     /// <summary>Keeps a caller in its slot until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
-    private async Task ReceiveAsync(Socket caller, Func<Task<Action?>> listen)
+    private async Task ReceiveAsync(ISocket caller, Func<Task<Action?>> listen)
     {
         var place = _handshakes.Enter(caller.Dispose);
         Action? handOn = null;
@@ -84,26 +85,26 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     }
 
     /// <summary>Peeks at the first bytes of a connection; none if none have come in time.</summary>
-    private async Task<byte[]> PeekAsync(Socket caller, TimeSpan limit)
+    private async Task<byte[]> PeekAsync(ISocket caller, TimeSpan limit)
     {
         var first = new byte[PortPreamble.Length];
         using var timeout = new CancellationTokenSource(limit, time);
         try
         {
-            return first[..await caller.ReceiveAsync(first, SocketFlags.Peek, timeout.Token)];
+            return first[..await caller.PeekAsync(first, timeout.Token)];
         }
         catch (OperationCanceledException)
         {
             // This process may have been the slow one, so check for data once more.
-            return caller.Available > 0 ? first[..await caller.ReceiveAsync(first, SocketFlags.Peek, CancellationToken.None)] : [];
+            return caller.Available > 0 ? first[..await caller.PeekAsync(first, CancellationToken.None)] : [];
         }
     }
 
-    private async Task<PortUse?> ReadPreambleAsync(Socket caller)
+    private async Task<PortUse?> ReadPreambleAsync(ISocket caller)
     {
         var preamble = new byte[PortPreamble.Length];
         using var timeout = new CancellationTokenSource(PreambleLimit, time);
-        await using var stream = new NetworkStream(caller, ownsSocket: false);
+        await using var stream = caller.OpenStream(ownsSocket: false);
         await stream.ReadExactlyAsync(preamble, timeout.Token);
         return PortPreamble.Read(preamble, Ticket);
     }

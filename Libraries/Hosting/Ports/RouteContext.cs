@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net.Sockets;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 
 namespace Bayou.Hosting.Ports;
 
@@ -10,29 +9,28 @@ namespace Bayou.Hosting.Ports;
 /// A route that <see cref="SharedPort"/> has accepted, as a connection for Kestrel. Kestrel's own class for accepted sockets would read in pieces of 4 KiB,
 /// since it cannot be given the server's buffers.
 /// </summary>
-internal sealed class RouteContext : DefaultConnectionContext, IConnectionSocketFeature
+internal sealed class RouteContext : DefaultConnectionContext
 {
+    private readonly ISocket _socket;
     private readonly Pipes _pipes;
 
-    public RouteContext(Socket socket, MemoryPool<byte> buffers)
+    public RouteContext(ISocket socket, MemoryPool<byte> buffers)
     {
-        Socket = socket;
+        _socket = socket;
         (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
-        var stream = new NetworkStream(socket);
+        var stream = socket.OpenStream(ownsSocket: false);
         var reading = new StreamPipeReaderOptions(buffers, buffers.MaxBufferSize, minimumReadSize: 4096, leaveOpen: true, useZeroByteReads: true);
         Transport = _pipes = new Pipes(PipeReader.Create(stream, reading), PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true)));
-        Features.Set<IConnectionSocketFeature>(this);
+        Features.Set(socket);
     }
 
-    public Socket Socket { get; }
-
-    public override void Abort(ConnectionAbortedException abortReason) => Socket.Close(timeout: 0);
+    public override void Abort(ConnectionAbortedException abortReason) => _socket.Reset();
 
     public override async ValueTask DisposeAsync()
     {
         await _pipes.Input.CompleteAsync();
         await _pipes.Output.CompleteAsync(new ConnectionAbortedException());
-        Socket.Dispose();
+        _socket.Dispose();
         await base.DisposeAsync();
     }
 

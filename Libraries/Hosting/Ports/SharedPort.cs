@@ -1,7 +1,7 @@
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
@@ -12,17 +12,18 @@ namespace Bayou.Hosting.Ports;
 /// whether it is a route; any other connection begins with a <see cref="PortPreamble"/>.
 /// </summary>
 internal sealed class SharedPort(
-    PortAuthenticator authenticator, PeerLinks links, SiloPorts silo, ReceiveBufferPool buffers, TimeProvider time, ILogger<SharedPort> logger) : IRoutePort
+    PortAuthenticator authenticator, PeerLinks links, SiloPorts silo, ReceiveBufferPool buffers, INetwork network, TimeProvider time,
+    ILogger<SharedPort> logger) : IRoutePort
 {
     public IConnectionListener Open(IPEndPoint address)
     {
-        var port = new PeerPort(address, time, logger);
+        var port = new PeerPort(address, network, time, logger);
         var routes = new SocketListener(port.Endpoint, socket => new RouteContext(socket, buffers), port);
         port.Start(caller => authenticator.Sort(caller, routes.Take, HandOn));
         return routes;
     }
 
-    private void HandOn(PortUse use, Socket caller)
+    private void HandOn(PortUse use, ISocket caller)
     {
         if (use == PortUse.Link)
         {

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Links;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
@@ -12,26 +12,27 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     private readonly SiloSockets _sockets;
     private readonly Entrance _silos;
     private readonly Entrance _gateways;
-    private readonly List<Socket> _reserved = [];
+    private readonly List<IPort> _reserved = [];
 
     /// <param name="advertised">The address in Orleans' names for this silo.</param>
     /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
     /// <param name="gateways">Where to listen for gateways; null where they call on the port of the routes alone.</param>
     /// <param name="sockets">Wraps sockets as connections.</param>
     /// <param name="authenticator">Admits the callers of these ports.</param>
+    /// <param name="network">Opens the ports.</param>
     /// <param name="time">Times pauses.</param>
     /// <param name="logger">Logs connections that could not be accepted.</param>
     /// <exception cref="IOException">A port is taken.</exception>
     public SiloPorts(
-        IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, PortAuthenticator authenticator, TimeProvider time,
-        ILogger<SiloPorts> logger)
+        IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, PortAuthenticator authenticator, INetwork network,
+        TimeProvider time, ILogger<SiloPorts> logger)
     {
         _sockets = sockets;
-        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger), PortUse.Silo, authenticator);
-        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger), PortUse.Gateway, authenticator);
+        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, network, time, logger), PortUse.Silo, authenticator);
+        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, network, time, logger), PortUse.Gateway, authenticator);
 
-        Silo = new IPEndPoint(advertised, _silos.Port ?? ReserveNumber());
-        Gateway = new IPEndPoint(advertised, _gateways.Port ?? ReserveNumber());
+        Silo = new IPEndPoint(advertised, _silos.Port ?? ReserveNumber(network));
+        Gateway = new IPEndPoint(advertised, _gateways.Port ?? ReserveNumber(network));
     }
 
     /// <summary>Orleans' name for this silo among silos.</summary>
@@ -44,7 +45,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     public int? PortOf(PortUse use) => EntranceOf(use).Port;
 
     /// <summary>Hands a connection to the silo, or closes it while there is no silo.</summary>
-    public void Take(PortUse use, Socket caller) => EntranceOf(use).Take(caller);
+    public void Take(PortUse use, ISocket caller) => EntranceOf(use).Take(caller);
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
@@ -57,19 +58,18 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     {
         await _silos.DisposeAsync();
         await _gateways.DisposeAsync();
-        _reserved.ForEach(static socket => socket.Dispose());
+        _reserved.ForEach(static port => port.Dispose());
     }
 
     /// <summary>
     /// Without a port the number is only a name, which tells apart servers that advertise the same address. A socket that never listens holds it, so that no
     /// other server of this machine gets the same one.
     /// </summary>
-    private int ReserveNumber()
+    private int ReserveNumber(INetwork network)
     {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        _reserved.Add(socket);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)socket.LocalEndPoint!).Port;
+        var port = network.Reserve(new IPEndPoint(IPAddress.Loopback, 0));
+        _reserved.Add(port);
+        return port.Endpoint.Port;
     }
 
     private Entrance EntranceOf(PortUse use) => use == PortUse.Silo ? _silos : _gateways;
@@ -93,7 +93,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
             set => _listener = value;
         }
 
-        public void Take(Socket caller)
+        public void Take(ISocket caller)
         {
             if (Listener is { } listener)
             {

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Links;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,7 +31,8 @@ internal sealed class SiloSockets(PortUse use, SiloAddresses addresses, bool cal
         }
     }
 
-    public ConnectionContext Open(Socket socket) => _contexts.Create(socket);
+    /// <summary>Orleans runs on the system's sockets only: a simulation replaces it as a whole.</summary>
+    public ConnectionContext Open(ISocket socket) => _contexts.Create(((SystemSocket)socket).Socket);
 
     /// <summary>Calls a silo. Its announcement may still be on its way; Orleans limits the wait.</summary>
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
@@ -42,7 +43,7 @@ internal sealed class SiloSockets(PortUse use, SiloAddresses addresses, bool cal
             await Task.Delay(Pause, time, cancellationToken);
         }
 
-        return Open(await (address ?? new LinkAddress(endpoint)).ConnectAsync(use, cancellationToken));
+        return Open(await (address ?? new LinkAddress(endpoint)).ConnectAsync(SystemNetwork.Instance, use, cancellationToken));
     }
 
     public void Dispose() => _contexts.Dispose();

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Hosting.Ports;
@@ -9,18 +10,18 @@ namespace Bayou.Hosting.Ports;
 /// <param name="address">The address that it stands for.</param>
 /// <param name="open">Wraps a socket as a connection.</param>
 /// <param name="port">Is closed with the listener; null for nothing.</param>
-internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionContext> open, IAsyncDisposable? port = null) : IConnectionListener
+internal sealed class SocketListener(EndPoint address, Func<ISocket, ConnectionContext> open, IAsyncDisposable? port = null) : IConnectionListener
 {
     /// <summary>Most connections that wait to be accepted. A further one displaces the oldest, whose caller retries.</summary>
     private const int MaxWaiting = 256;
 
-    private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(
+    private readonly Channel<ISocket> _waiting = Channel.CreateBounded<ISocket>(
         new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropOldest }, static displaced => displaced.Dispose());
 
     public EndPoint EndPoint => address;
 
     /// <summary>Takes over a socket. Any thread.</summary>
-    public void Take(Socket caller)
+    public void Take(ISocket caller)
     {
         if (!_waiting.Writer.TryWrite(caller))
         {
@@ -54,11 +55,11 @@ internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionCo
 
     public ValueTask DisposeAsync() => UnbindAsync();
 
-    private ConnectionContext? TryOpen(Socket caller)
+    private ConnectionContext? TryOpen(ISocket caller)
     {
         try
         {
-            caller.NoDelay = true;
+            caller.SetNoDelay();
             return open(caller);
         }
         catch (Exception exception) when (exception is SocketException or IOException or ObjectDisposedException)

@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Reloading;
@@ -12,7 +13,8 @@ namespace Bayou.Hosting.Reloading;
 /// Reads the configuration again while the server runs, and applies the changes that can be reloaded. A faulty configuration is logged and changes nothing.
 /// </summary>
 internal sealed class ConfigReloader(
-    ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers) : IConfigurationReload
+    ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, INetwork network, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
+    : IConfigurationReload
 {
     private readonly Lock _gate = new();
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
@@ -58,7 +60,7 @@ internal sealed class ConfigReloader(
 
         if (next.PortsFileDirectory is { } directory && directory != _options.PortsFileDirectory)
         {
-            File.WriteAllText(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, next.Gateway));
+            File.WriteAllText(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, next.Gateway, network));
         }
 
         if (next.PidFile is { } pidFile && pidFile != _options.PidFile)

@@ -7,6 +7,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
+using Bayou.Records.Network;
 using Bayou.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -21,7 +22,7 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     private static readonly byte[] Greeting = [.. "BYLK and twenty more bytes"u8];
     private static readonly byte[] Welcome = [1];
 
-    private readonly PeerPort _port = new(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, NullLogger.Instance);
+    private readonly PeerPort _port = new(new IPEndPoint(IPAddress.Loopback, 0), SystemNetwork.Instance, TimeProvider.System, NullLogger.Instance);
     private readonly List<Socket> _sockets = [];
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -102,9 +103,9 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
         new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
-    private static void Greet(Socket caller)
+    private static void Greet(ISocket taken)
     {
-        using (caller)
+        using (var caller = ((SystemSocket)taken).Socket)
         {
             if (caller.Available > 0)
             {

@@ -12,11 +12,12 @@ using Bayou.Gateway.Transports.Tls;
 using Bayou.Gateway.Transports.WebSockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
 /// <summary>Opens the line to one server of a remote: TCP or a proxy's tunnel, TLS, a WebSocket, up to that server's greeting.</summary>
-internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, ReceiveBufferPool pool, TimeProvider time)
+internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, INetwork network, ReceiveBufferPool pool, TimeProvider time)
 {
     private const int KeyBytes = 16;
 
@@ -24,19 +25,22 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
     /// <exception cref="IOException">The server cannot be reached, or is no port for leaves; the message says why.</exception>
     public async Task<LeafLine> ConnectAsync(LeafUrl url, string tlsName, CancellationToken stopping)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        ISocket? socket = null;
         try
         {
-            var stream = await WithinAsync(remote.Proxy?.Timeout ?? dialTimeout, token => DialAsync(socket, url.Server, token), stopping);
+            var stream = await WithinAsync(
+                remote.Proxy?.Timeout ?? dialTimeout,
+                async token => await TunnelAsync(socket = await DialAsync(url.Server, token), url.Server, token),
+                stopping);
             PacedTransport.LimitUnsent(socket);
             return await WithinAsync(
                 remote.HandshakeTimeout + (remote.Tls?.Timeout ?? TimeSpan.Zero),
-                token => url.IsWebSocket ? OpenWebSocketAsync(socket, stream, url, tlsName, token) : OpenAsync(socket, stream, url, tlsName, token),
+                token => url.IsWebSocket ? OpenWebSocketAsync(socket!, stream, url, tlsName, token) : OpenAsync(socket!, stream, url, tlsName, token),
                 stopping);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or AuthenticationException or IOException or InvalidDataException)
         {
-            socket.Dispose();
+            socket?.Dispose();
             stopping.ThrowIfCancellationRequested();
             throw new IOException(
                 e switch
@@ -95,15 +99,19 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
         return await work(either.Token);
     }
 
-    private async Task<Stream> DialAsync(Socket socket, RouteUrl server, CancellationToken cancellation)
+    private async Task<ISocket> DialAsync(RouteUrl server, CancellationToken cancellation)
     {
         var (host, port) = remote.Proxy?.Url is { } url ? (url.IdnHost, url.Port) : (server.Host, server.Port);
 
         // One address at a time, another for each attempt: one that is silent would use up the time of all.
-        var addresses = await Dns.GetHostAddressesAsync(host, cancellation);
+        var addresses = await network.ResolveAsync(host, cancellation);
         var address = addresses is [] ? throw new IOException("the host has no address") : addresses[Chance.Random.Next(addresses.Length)];
-        await socket.ConnectAsync(address, port, cancellation);
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
+        return await network.ConnectAsync(new IPEndPoint(address, port), default, cancellation);
+    }
+
+    private async Task<Stream> TunnelAsync(ISocket socket, RouteUrl server, CancellationToken cancellation)
+    {
+        var stream = socket.OpenStream(ownsSocket: true);
         if (remote.Proxy is not { Url: { } through } proxy)
         {
             return stream;
@@ -111,7 +119,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
 
         if (through.Scheme == Uri.UriSchemeHttps)
         {
-            stream = await SecureAsync(stream, new TlsOptions(), host, cancellation);
+            stream = await SecureAsync(stream, new TlsOptions(), through.IdnHost, cancellation);
         }
 
         var login = proxy.User is null
@@ -129,7 +137,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
         return secured;
     }
 
-    private async Task<LeafLine> OpenAsync(Socket socket, Stream stream, LeafUrl url, string tlsName, CancellationToken cancellation)
+    private async Task<LeafLine> OpenAsync(ISocket socket, Stream stream, LeafUrl url, string tlsName, CancellationToken cancellation)
     {
         var isFirst = remote.Tls?.HandshakeFirst is not null;
         stream = isFirst ? await SecureAsync(stream, remote.Tls, tlsName, cancellation) : stream;
@@ -145,7 +153,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Rec
         return new LeafLine(new DialedTransport(socket, stream, pool), webSocket: null) { Greeting = greeting };
     }
 
-    private async Task<LeafLine> OpenWebSocketAsync(Socket socket, Stream stream, LeafUrl url, string tlsName, CancellationToken cancellation)
+    private async Task<LeafLine> OpenWebSocketAsync(ISocket socket, Stream stream, LeafUrl url, string tlsName, CancellationToken cancellation)
     {
         const string Deflate = "permessage-deflate";
         stream = url.IsEncrypted || remote.Tls is not null ? await SecureAsync(stream, remote.Tls, tlsName, cancellation) : stream;

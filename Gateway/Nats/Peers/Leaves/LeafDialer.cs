@@ -8,12 +8,13 @@ using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
 /// <summary>Keeps one connection to one remote: dials its servers in turn, logs in, and begins again when the connection has ended.</summary>
-internal sealed partial class LeafDialer(LeafRemote remote, LeafServices services, ReceiveBufferPool pool)
+internal sealed partial class LeafDialer(LeafRemote remote, LeafServices services, INetwork network, ReceiveBufferPool pool)
 {
     /// <summary>Discovered servers that are remembered, beside the configured ones.</summary>
     private const int MaxDiscovered = 64;
@@ -88,7 +89,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         }
 
         var account = FindAccount() ?? throw new IOException($"this server does not know the account {remote.Account}");
-        var connector = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, pool, Peers.Time);
+        var connector = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, network, pool, Peers.Time);
         await using var line = await connector.ConnectAsync(url, TlsNameOf(url), stopping);
         await using var handshake = new LeafHandshake(line.Transport, Peers.Time);
         var (greeting, welcome) = await LogInAsync(line, handshake, url, account, stopping);

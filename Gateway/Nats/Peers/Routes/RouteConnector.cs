@@ -4,13 +4,14 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Routes;
 
 /// <summary>Connects to another server, with TLS if the cluster's routes use it.</summary>
-internal sealed partial class RouteConnector(ReloadableSettings settings, RouteConnector.HostLookup lookup, TimeProvider time, ILogger<RouteMesh> logger)
-    : IDisposable
+internal sealed partial class RouteConnector(
+    ReloadableSettings settings, RouteConnector.HostLookup lookup, INetwork network, TimeProvider time, ILogger<RouteMesh> logger) : IDisposable
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(1);
 
@@ -44,8 +45,10 @@ internal sealed partial class RouteConnector(ReloadableSettings settings, RouteC
     {
         LogDialing(logger, url.Address, address);
         var tls = settings.Now is { CallsWithTls: true } now ? now.RouteTls : null;
-        return new PeerSockets("route", DialTimeout, _pool, time).ConnectAsync(new IPEndPoint(address, url.Port), tls, url.Host, stopping);
+        return new PeerSockets("route", DialTimeout, network, _pool, time).ConnectAsync(new IPEndPoint(address, url.Port), tls, url.Host, stopping);
     }
+
+    public bool IsOfThisMachine(IPAddress address) => IPAddress.IsLoopback(address) || network.FindOwnAddresses().Contains(address);
 
     public void Dispose() => _pool.Dispose();
 

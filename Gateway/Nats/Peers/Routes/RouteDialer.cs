@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
@@ -193,7 +192,7 @@ internal sealed partial class RouteDialer(
     /// </summary>
     private async Task PassOverAsync(Dial dial, IPEndPoint? own, CancellationToken stopping)
     {
-        if (own is not null && IsOfThisMachine(own.Address))
+        if (own is not null && connector.IsOfThisMachine(own.Address))
         {
             dial.Own.Add(own.Address);
         }
@@ -214,10 +213,6 @@ internal sealed partial class RouteDialer(
         }
         while (mesh.Routes.Length > 0);
     }
-
-    private static bool IsOfThisMachine(IPAddress address) => IPAddress.IsLoopback(address)
-        || NetworkInterface.GetAllNetworkInterfaces().SelectMany(static network => network.GetIPProperties().UnicastAddresses)
-            .Any(unicast => unicast.Address.Equals(address));
 
     private async Task<RouteConnection> RunRouteAsync(DialedTransport transport, Dial dial, CancellationToken stopping)
     {

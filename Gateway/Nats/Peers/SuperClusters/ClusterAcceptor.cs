@@ -30,7 +30,7 @@ internal sealed partial class ClusterAcceptor(ClusterServices services) : Connec
     /// <inheritdoc/>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
-        PacedTransport.LimitUnsent(connection.Features.Get<IConnectionSocketFeature>()?.Socket);
+        PacedTransport.LimitUnsent(connection.FindSocket());
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
         var handshake = new PeerHandshake(new KestrelTransport(connection));
         using var timeout = new CancellationTokenSource(TimerRange.Fit(Peers.Options.SuperCluster.AuthTimeout), Peers.Time);

@@ -6,6 +6,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
@@ -14,7 +15,7 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// Keeps one line to one cluster: dials its servers in random order, so that the lines of many servers are spread over them, and begins again when the line
 /// has ended.
 /// </summary>
-internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, PeerSockets sockets)
+internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, INetwork network, PeerSockets sockets)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
@@ -96,8 +97,8 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
     }
 
     /// <summary>One address at a time, another for each attempt: one that is silent would use up the time of all.</summary>
-    private static async Task<IPEndPoint> ResolveAsync(RouteUrl url, CancellationToken stopping) =>
-        (IPAddress.TryParse(url.Host, out var given) ? [given] : await Dns.GetHostAddressesAsync(url.Host, stopping)) is [_, ..] addresses
+    private async Task<IPEndPoint> ResolveAsync(RouteUrl url, CancellationToken stopping) =>
+        (IPAddress.TryParse(url.Host, out var given) ? [given] : await network.ResolveAsync(url.Host, stopping)) is [_, ..] addresses
             ? new IPEndPoint(addresses[Chance.Random.Next(addresses.Length)], url.Port)
             : throw new IOException("the host has no address");
 

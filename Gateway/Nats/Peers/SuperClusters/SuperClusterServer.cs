@@ -2,6 +2,7 @@ using System.Net;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -9,7 +10,8 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 
 /// <summary>Keeps the other clusters dialed, from the moment when the server listens until it stops.</summary>
 internal sealed partial class SuperClusterServer(
-    ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, ReceiveBufferPool pool, LocalInterest interest) : BackgroundService
+    ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, INetwork network, ReceiveBufferPool pool, LocalInterest interest)
+    : BackgroundService
 {
     private const int TicksPerGossip = 10;
 
@@ -18,7 +20,7 @@ internal sealed partial class SuperClusterServer(
 
     private readonly Lock _gate = new();
     private readonly List<Task> _dials = [];
-    private readonly PeerSockets _sockets = new("gateway", DialTimeout, pool, services.Peers.Time) { ArePaced = true };
+    private readonly PeerSockets _sockets = new("gateway", DialTimeout, network, pool, services.Peers.Time) { ArePaced = true };
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -66,7 +68,7 @@ internal sealed partial class SuperClusterServer(
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var dialing = new ClusterDialer(cluster, services, settings, _sockets).RunAsync(end.Token);
+        var dialing = new ClusterDialer(cluster, services, settings, network, _sockets).RunAsync(end.Token);
         await Task.WhenAny(dialing, cluster.Dropped.Task);
         await end.CancelAsync();
         await dialing;

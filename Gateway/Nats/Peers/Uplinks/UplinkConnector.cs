@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -6,14 +7,16 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Peers.Uplinks;
 
 /// <summary>Connects to a NATS server as its clients do, and logs in.</summary>
 /// <param name="options">The credentials and TLS options.</param>
 /// <param name="name">The client name sent in CONNECT.</param>
+/// <param name="network">Opens the sockets.</param>
 /// <param name="time">Clock for the timeout.</param>
-internal sealed class UplinkConnector(UplinkOptions options, string name, TimeProvider time) : IDisposable
+internal sealed class UplinkConnector(UplinkOptions options, string name, INetwork network, TimeProvider time) : IDisposable
 {
     /// <summary>Timeout for connecting and logging in.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
@@ -26,13 +29,14 @@ internal sealed class UplinkConnector(UplinkOptions options, string name, TimePr
     /// <exception cref="IOException">The server cannot be reached, or does not let this one in; the message says why.</exception>
     public async Task<UplinkLink> ConnectAsync(RouteUrl url, CancellationToken stopping)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        ISocket? socket = null;
         using var deadline = new CancellationTokenSource(Limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, stopping);
         try
         {
-            await socket.ConnectAsync(url.Host, url.Port, either.Token);
-            Stream stream = new NetworkStream(socket, ownsSocket: true);
+            EndPoint server = IPAddress.TryParse(url.Host, out var address) ? new IPEndPoint(address, url.Port) : new DnsEndPoint(url.Host, url.Port);
+            socket = await network.ConnectAsync(server, default, either.Token);
+            var stream = socket.OpenStream(ownsSocket: true);
             var info = await ReadInfoAsync(stream, either.Token);
             var isEncrypted = info.TlsRequired || (options.IsTlsRequired && info.TlsAvailable);
             if (options.IsTlsRequired && !isEncrypted)
@@ -51,7 +55,7 @@ internal sealed class UplinkConnector(UplinkOptions options, string name, TimePr
         catch (Exception e) when (
             e is SocketException or OperationCanceledException or AuthenticationException or IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            socket.Dispose();
+            socket?.Dispose();
             stopping.ThrowIfCancellationRequested();
             throw new IOException($"Cannot connect to the NATS server at {url.Address}: {(e is OperationCanceledException ? "no answer in time" : e.Message)}",
                 e);

@@ -8,6 +8,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -66,8 +67,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     /// <exception cref="InvalidDataException">A certificate for the HTTP account server cannot be read.</exception>
     public ClaimsService(
         AccountStore store, AccountTable accounts, IAccountReload reload, SystemService system, TimeProvider time, ILogger<ClaimsService> logger,
-        RouteMesh? mesh = null,
-        SuperClusterMesh? clusters = null)
+        INetwork network, RouteMesh? mesh = null, SuperClusterMesh? clusters = null)
     {
         (_store, _reload, _system, _time) = (store, reload, system, time);
         _router = accounts.System.Router;
@@ -75,7 +75,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         _compared = time.GetTimestamp();
         if (store.Accounts.Url is not null)
         {
-            _http = new HttpAccounts(store);
+            _http = new HttpAccounts(store, network);
             _fetcher = new AccountFetcher(_http, store, time, logger);
         }
         else if (store.Options.Directory is not null && (mesh is not null || clusters is not null))

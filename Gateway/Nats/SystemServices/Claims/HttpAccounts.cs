@@ -2,6 +2,7 @@ using System.Net;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
+using Bayou.Records.Network;
 
 namespace Bayou.Gateway.SystemServices.Claims;
 
@@ -12,15 +13,17 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(1);
 
     private readonly AccountStore _store;
+    private readonly INetwork _network;
     private readonly Lock _gate = new();
     private TlsOptions _tls;
     private HttpClient _http;
 
     /// <param name="store">Has the current base URL, to which the public key of an account is appended, and the TLS settings.</param>
+    /// <param name="network">Opens the connections.</param>
     /// <exception cref="InvalidDataException">A certificate cannot be read; the message is for an operator.</exception>
-    public HttpAccounts(AccountStore store)
+    public HttpAccounts(AccountStore store, INetwork network)
     {
-        (_store, _tls) = (store, store.Options.UrlTls);
+        (_store, _network, _tls) = (store, network, store.Options.UrlTls);
         _http = Open(_tls);
     }
 
@@ -63,6 +66,8 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
         return new HttpClient(new SocketsHttpHandler
         {
             ConnectTimeout = toConnect,
+            ConnectCallback = async (call, cancellation) =>
+                (await _network.ConnectAsync(call.DnsEndPoint, default, cancellation)).OpenStream(ownsSocket: true),
             AutomaticDecompression = DecompressionMethods.All,
             SslOptions = new TlsHandshake(tls).Call(new Uri(Url).IdnHost),
         })

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -12,9 +13,12 @@ namespace Bayou.Gateway.Transports.Sockets;
 /// </summary>
 internal sealed class GatewayListeners(
     ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionLimiter room, TimeProvider time, ILogger<ThrottledListener> logger,
-    RefusalCounts refusals, ClientGate? gate = null, IRoutePort? routePort = null)
+    RefusalCounts refusals, INetwork network, ClientGate? gate = null, IRoutePort? routePort = null)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
+    /// <summary>Kestrel's own transport serves the system's sockets. Any other network brings its own.</summary>
+    private readonly IConnectionListenerFactory _transport = network is SystemNetwork ? sockets : (IConnectionListenerFactory)network;
+
     private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _webSocket = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _mqtt = NewSource();
@@ -105,7 +109,7 @@ internal sealed class GatewayListeners(
     /// <summary>Opens a listener. As in nats-server, the any address covers both IPv4 and IPv6 if the machine has both.</summary>
     private async ValueTask<IConnectionListener> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
     {
-        if (endpoint is IPEndPoint { Port: var port } ip && ip.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6)
+        if (endpoint is IPEndPoint { Port: var port } ip && ip.Address.Equals(IPAddress.Any) && network.HasIPv6)
         {
             try
             {
@@ -121,7 +125,7 @@ internal sealed class GatewayListeners(
 
         ValueTask<IConnectionListener> OpenAtAsync(EndPoint address) => routePort is not null && ReferenceEquals(endpoint, configured.Cluster)
             ? new(routePort.Open((IPEndPoint)address))
-            : sockets.BindAsync(address, cancellationToken);
+            : _transport.BindAsync(address, cancellationToken);
     }
 
     private TaskCompletionSource<IConnectionListener>? Find(EndPoint endpoint) =>

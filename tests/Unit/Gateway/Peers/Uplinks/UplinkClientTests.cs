@@ -6,6 +6,7 @@ using Bayou.Gateway.Peers;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -87,6 +88,6 @@ public sealed class UplinkClientTests : IDisposable
         var link = new Uplink();
         var accounts = new AccountTable(new SubjectRouter(interest: null, link));
         var services = new PeerServices(new ConnectionServices(settings, new ConnectionLedger(), traces, _time, NullLogger.Instance), accounts);
-        return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", _time), services);
+        return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", SystemNetwork.Instance, _time), services);
     }
 }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -24,7 +25,8 @@ public sealed class GatewayListenersTests
         var configured = ConfiguredEndpoints.Of(new GatewayOptions { Port = 0 });
         var sockets = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
         var listeners = new GatewayListeners(
-            configured, sockets, new ConnectionLimiter(2), TimeProvider.System, NullLogger<ThrottledListener>.Instance, new RefusalCounts());
+            configured, sockets, new ConnectionLimiter(2), TimeProvider.System, NullLogger<ThrottledListener>.Instance, new RefusalCounts(),
+            SystemNetwork.Instance);
         await using var listener = await listeners.BindAsync(configured.Client, Cancellation);
         var endpoint = Assert.IsType<IPEndPoint>(listener.EndPoint);
         Assert.Equal(IPAddress.Any, endpoint.Address);
