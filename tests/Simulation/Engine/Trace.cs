@@ -30,6 +30,13 @@ public sealed class Trace(TextWriter? output = null)
         output?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{now.TotalMilliseconds,12:F3} {who,-10} {line.Text}"));
     }
 
+    /// <summary>Adds the time and a value to the hash, for events that are too many to have lines.</summary>
+    public void Note(ulong value)
+    {
+        Mix((ulong)Now.Ticks);
+        Mix(value);
+    }
+
     internal void Mix(ulong value) => Hash = ulong.RotateLeft((Hash ^ value) * 0x9E3779B97F4A7C15, 29);
 
     internal void Mix(ReadOnlySpan<char> text)

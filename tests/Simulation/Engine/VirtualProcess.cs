@@ -67,7 +67,8 @@ public sealed class VirtualProcess
         _loop.Enter(outer);
     }
 
-    internal void Execute(Action action)
+    /// <summary>Runs an action as an event of this process at once, unless it is paused. For an event that belongs to no process.</summary>
+    public void Execute(Action action)
     {
         if (!IsAlive)
         {
