@@ -74,7 +74,7 @@ internal static class ServerProcess
         try
         {
             built = store is null
-                ? GatewayHost.Build(options, loaded.Configuration, source)
+                ? GatewayHost.Build(options, loaded.Configuration, source, Features.OfGateway)
                 : ServerHost.Build(options, loaded.Configuration, source, store, Stop, Features.OfServer);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -1,4 +1,5 @@
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Silos;
 using Microsoft.AspNetCore.Builder;
 
 namespace Bayou.Hosting;
@@ -12,11 +13,16 @@ namespace Bayou.Hosting;
 /// <param name="Map">Adds its pages, ahead of the server's own.</param>
 /// <param name="Databases">Its database driver, if any.</param>
 /// <param name="AddToSilo">Adds to each silo that the server runs; it is given the server's services.</param>
+/// <param name="Grains">Runs the grains in place of Orleans.</param>
 internal sealed record ServerFeature(
     string Name, Action<WebApplicationBuilder, ServerOptions>? Add = null, Action<WebApplication, ServerOptions>? Map = null,
-    IDatabaseDriver? Databases = null, Action<ISiloBuilder, IServiceProvider, ServerOptions>? AddToSilo = null)
+    IDatabaseDriver? Databases = null, Action<ISiloBuilder, IServiceProvider, ServerOptions>? AddToSilo = null, IGrainHosting? Grains = null)
 {
     public const string Dashboard = "Dashboard";
     public const string Postgres = "Postgres";
     public const string Telemetry = "Telemetry";
+
+    /// <summary>The replacement for Orleans that one of the features brings; null if Orleans runs.</summary>
+    public static IGrainHosting? FindGrainHosting(IReadOnlyList<ServerFeature> features) =>
+        features.FirstOrDefault(static feature => feature.Grains is not null)?.Grains;
 }

@@ -34,7 +34,7 @@ internal static class GatewayHost
     /// <summary>How often Orleans asks where the silos are.</summary>
     private static readonly TimeSpan RefreshPeriod = TimeSpan.FromSeconds(1);
 
-    public static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source)
+    public static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source, IReadOnlyList<ServerFeature> features)
     {
         var builder = CommonServices.CreateBuilder(options, configuration);
         builder.Services.AddNatsServer(options, source).AddPages(options).AddStan(options).AddJetStream(options, CommonServices.ClusterTimeout);
@@ -57,8 +57,16 @@ internal static class GatewayHost
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayStreaming>();
         builder.Services.AddHostedService(static provider => CreateWatch(provider));
-        builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
-        var app = builder.Build(options, Features.OfGateway);
+        if (ServerFeature.FindGrainHosting(features) is { } hosting)
+        {
+            hosting.UseClient(builder, client => ConfigureClient(client, options, silos));
+        }
+        else
+        {
+            builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
+        }
+
+        var app = builder.Build(options, features);
         app.MapCommonPages(options);
         ClientRequests.Relay(app.Services);
         return app;

@@ -52,7 +52,18 @@ internal static class SiloContainer
         builder.Services.Replace(ServiceDescriptor.Singleton(server.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddKeyedSingleton(KeyedService.AnyKey, server.GetRequiredKeyedService<TimeProvider>(nameof(SteadyTime)));
         builder.Services.AddGrainServices(server);
-        builder.UseOrleans(silo =>
+        if (ServerFeature.FindGrainHosting(features) is { } hosting)
+        {
+            hosting.UseSilo(builder, ConfigureSilo);
+        }
+        else
+        {
+            builder.UseOrleans(ConfigureSilo);
+        }
+
+        return builder.Build();
+
+        void ConfigureSilo(ISiloBuilder silo)
         {
             Configure(silo, options, server.GetRequiredService<SiloPorts>());
             if (options.Peers is not null)
@@ -70,8 +81,7 @@ internal static class SiloContainer
             {
                 ConfirmDeaths(silo.Services, server.GetRequiredService<DeathWatch>());
             }
-        });
-        return builder.Build();
+        }
     }
 
     /// <summary>Orleans without a cluster, which is never started: for a command that has to write grain state as a server reads it.</summary>
