@@ -1,0 +1,19 @@
+using System.Text.Json.Nodes;
+
+namespace Bayou.Workloads.Sites;
+
+/// <summary>Credentials of a client. They are read from the user's entry at each connect, so clients follow a change of the password.</summary>
+public sealed class Login(Account account, JsonObject? entry)
+{
+    public Account Account => account;
+
+    /// <summary>The user's entry in the configuration; null without a login.</summary>
+    public JsonObject? Entry => entry;
+
+    public string? User => (string?)entry?["user"];
+
+    public string? Password => (string?)entry?["password"];
+
+    /// <summary><c>user:password@</c> for a URL; empty without a login.</summary>
+    public string InUrl => entry is null ? "" : $"{User}:{Password}@";
+}

@@ -1,0 +1,111 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Stages;
+
+namespace Bayou.Workloads.Sites;
+
+/// <summary>A server or gateway process of a site, with the supervisor that starts it again when it ends by itself.</summary>
+public sealed class Server
+{
+    private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(1);
+
+    private readonly World _world;
+
+    internal Server(World world, Site site, string name, bool isGateway)
+    {
+        (_world, Site, IsGateway) = (world, site, isGateway);
+        Machine = world.Stage.AddMachine(name);
+        Machine.Logged = line => Logged?.Invoke(line);
+        Machine.Died = OnDied;
+    }
+
+    /// <summary>Raised for each line of its log.</summary>
+    public event Action<string>? Logged;
+
+    public Site Site { get; }
+
+    public IMachine Machine { get; }
+
+    public string Name => Machine.Name;
+
+    public bool IsGateway { get; }
+
+    /// <summary>Settings of this process alone, which are merged over those of its site.</summary>
+    public JsonObject Settings { get; } = [];
+
+    /// <summary>Whether a workload has taken it with <see cref="TryHold"/>.</summary>
+    public bool IsHeld { get; private set; }
+
+    /// <summary>Whether its holder has given it a reason to end by itself, such as a full disk or a mistyped setting.</summary>
+    public bool MayDie { get; set; }
+
+    /// <summary>Its monitoring port with the administrator's login, for <c>--server</c>.</summary>
+    public string AdminUrl => $"http://{_world.System.Owner.InUrl}{AddressOf(Port.Monitoring)}";
+
+    /// <summary><c>host:port</c> by which others reach a port.</summary>
+    public string AddressOf(Port port) => $"{Machine.Host}:{Machine.NumberOf(port)}";
+
+    /// <summary><c>address:port</c> for a <c>listen</c> setting.</summary>
+    public string ListenOf(Port port) => $"{Machine.Address}:{Machine.NumberOf(port)}";
+
+    /// <summary>Takes the sole right to stop, start or pause it; false if another workload has that.</summary>
+    public bool TryHold() => !IsHeld && (IsHeld = true);
+
+    /// <summary>Gives the right back, and starts the server if it is down.</summary>
+    public void Release()
+    {
+        (IsHeld, MayDie) = (false, false);
+        Start();
+    }
+
+    /// <summary>Writes its configuration file from the settings as they are now.</summary>
+    public void WriteConfiguration()
+    {
+        var file = new JsonObject();
+        foreach (var account in _world.Accounts.Append(_world.System).Where(static account => !account.IsGlobal))
+        {
+            file.Block("accounts").Block(account.Name).Merge(account.Settings);
+        }
+
+        Machine.Configuration = file.Merge(Site.Settings).Merge(Settings).ToText();
+    }
+
+    /// <summary>Starts it with the settings as they are now, unless it runs.</summary>
+    public void Start()
+    {
+        if (!Machine.IsRunning)
+        {
+            WriteConfiguration();
+            Machine.Start();
+        }
+    }
+
+    public void Reload()
+    {
+        WriteConfiguration();
+        if (Machine.IsRunning)
+        {
+            Machine.Reload();
+        }
+    }
+
+    public override string ToString() => Name;
+
+    private void OnDied(string reason)
+    {
+        _world.Story.Tell(Name, $"ends by itself: {reason}");
+        if (!MayDie)
+        {
+            _world.Ledger.Report($"server: ends by itself, {LogWatch.KindOf(reason)}", $"{Name}: {reason}");
+        }
+
+        _world.Detach(Name, RestartAsync());
+    }
+
+    private async Task RestartAsync()
+    {
+        if (await _world.WaitAsync(RestartPause, _world.Ended) && !IsHeld && Site.Processes.Contains(this))
+        {
+            Start();
+        }
+    }
+}

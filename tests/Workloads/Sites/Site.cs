@@ -1,0 +1,53 @@
+using System.Text.Json.Nodes;
+
+namespace Bayou.Workloads.Sites;
+
+/// <summary>One server, or one cluster with its gateway processes.</summary>
+public sealed class Site(string name, SiteRole role)
+{
+    public string Name => name;
+
+    public SiteRole Role => role;
+
+    /// <summary>All its processes, each of which takes clients.</summary>
+    public List<Server> Processes { get; } = [];
+
+    /// <summary>The processes that have a store.</summary>
+    public List<Server> Servers => Processes.FindAll(static server => !server.IsGateway);
+
+    /// <summary>Settings that all its processes have.</summary>
+    public JsonObject Settings { get; } = [];
+
+    /// <summary>The regions that the remotes of a leaf list.</summary>
+    public List<Site> Hubs { get; } = [];
+
+    /// <summary>Its JetStream domain. The regions share theirs, and have none in a world without leaves.</summary>
+    public string? Domain => (string?)Settings["jetstream"]?["domain"];
+
+    /// <summary>Cluster id for clients of NATS Streaming.</summary>
+    public string StreamingId => (string)Settings["streaming"]!["cluster_id"]!;
+
+    /// <summary>Replicas of a stream that is to outlive the loss of a server, where that is possible.</summary>
+    public int Replicas => Servers.Count >= 3 ? 3 : 1;
+
+    /// <summary>The <c>placement</c> that keeps a stream in this region; null where there is no other.</summary>
+    public JsonObject? Placement => Settings.ContainsKey("gateway") ? new JsonObject { ["cluster"] = name } : null;
+
+    /// <summary>The remote by which a leaf joins an account to its hub.</summary>
+    public JsonObject RemoteOf(Account account) =>
+        Settings["leafnodes"]!["remotes"]!.AsArray().Single(remote => ((string?)remote!["account"] ?? Account.GlobalName) == account.Name)!.AsObject();
+
+    /// <summary>Writes the settings as they are now to all its processes, and has the running ones read them.</summary>
+    public void Reload() => Processes.ForEach(static server => server.Reload());
+
+    public override string ToString() => name;
+}
+
+public enum SiteRole
+{
+    Region,
+    Leaf,
+
+    /// <summary>A server apart from all others, into which a backup is restored.</summary>
+    Copy,
+}

@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Streams;
+
+/// <summary>A stream that keeps everything, with publishers that wait for each ack and a durable consumer that pulls.</summary>
+public sealed class EventLogWorkload(World world) : Workload(world)
+{
+    private const string Stream = "EVENTS";
+    private const string Consumer = "reader";
+
+    private Site _site = null!;
+    private Account _account = null!;
+    private Destination _stored = null!;
+    private Destination _read = null!;
+
+    public override double Share => 0.4;
+
+    public override async Task SetUpAsync()
+    {
+        (_site, _account) = (Random.Pick(World.Sites), Random.Pick(World.Accounts));
+        _stored = Ledger.Open("stream", Stream, _account, Promise.OnceInOrder);
+        _read = Ledger.Open("pull consumer", $"{Stream}.{Consumer}", _account, new Promise(Repeats.Flagged));
+        var owner = ConnectJetStream(_site, _account.Owner, "owner");
+        await owner.CreateStreamAsync(new JsonObject
+        {
+            ["name"] = Stream,
+            ["subjects"] = new JsonArray("events.>"),
+            ["num_replicas"] = _site.Replicas,
+            ["placement"] = _site.Placement,
+            ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
+        });
+        await owner.CreateConsumerAsync(
+            Stream,
+            new JsonObject { ["durable_name"] = Consumer, ["ack_policy"] = "explicit", ["ack_wait"] = JetStreamClient.Nanoseconds(Random.Seconds(1, 8)) });
+        Tell($"has {Stream} at {_site} in {_account}");
+        Detach(ReadAsync(owner, _read, World.Ended));
+    }
+
+    public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()));
+
+    public override Task SettleAsync() => ConnectJetStream(_site, _account.Owner, "auditor").ReadIntoAsync(Stream, _stored);
+
+    public override async Task CheckRestoredAsync(RestoredBackup backup)
+    {
+        if (backup.Original != _site)
+        {
+            return;
+        }
+
+        var (auditor, read) = (ConnectJetStream(backup.Copy, _account.Owner, "auditor"), _read.InBackup(backup, Promise.AtLeastOnce));
+        await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
+        using var drained = new CancellationTokenSource();
+        var reading = ReadAsync(auditor, read, drained.Token);
+        await read.DrainAsync();
+        await drained.CancelAsync();
+        await reading;
+        await auditor.Nats.CloseAsync();
+    }
+
+    private async Task PublishAsync()
+    {
+        var publisher = ConnectJetStream(_site, _account.Owner, "publisher");
+        while (await PauseAsync(0.3))
+        {
+            var message = Ledger.Issue(publisher.Name, _account, $"events.{Random.Next(5)}", Random.Size(1, 2000));
+            _stored.Expect(message);
+            _read.Expect(message);
+            await publisher.PublishAsync(message);
+        }
+    }
+
+    private async Task ReadAsync(JetStreamClient reader, Destination read, CancellationToken end)
+    {
+        while (!end.IsCancellationRequested)
+        {
+            await reader.PullAsync(Stream, Consumer, Random.Next(1, 20), seconds: 2, delivery =>
+            {
+                if (read.Receive(delivery.Payload, $"{delivery}", isFlagged: delivery.Count > 1) is { } message)
+                {
+                    read.Finish(message, reader.Name);
+                    reader.Answer(delivery);
+                }
+            });
+        }
+    }
+}
