@@ -1,6 +1,6 @@
 namespace Bayou.Worlds.Simulated.Grains;
 
-/// <summary>Runs the tasks of one activation in their order, so that its awaits come back to it. Tasks go on after the activation's end, as in Orleans.</summary>
+/// <summary>Runs the tasks of one activation in their order, so that its awaits come back to it. They go on after its end, as in Orleans.</summary>
 internal sealed class ActivationScheduler(GrainNode node, IGrainContext activation) : TaskScheduler, IWorkItemScheduler
 {
     private readonly Queue<Task> _tasks = new();

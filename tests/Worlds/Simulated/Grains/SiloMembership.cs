@@ -134,7 +134,7 @@ internal sealed class SiloMembership(SimulatedSilo silo) : IClusterMembershipSer
         }
     }
 
-    /// <summary>Of the silos at one address only that with the latest start may live.</summary>
+    /// <summary>At one address only the silo with the latest start may live.</summary>
     private async Task<bool> EndPredecessorsAsync()
     {
         await ReadAsync();
