@@ -11,6 +11,7 @@ public sealed class World
 {
     private readonly CancellationTokenSource _stormEnded = new();
     private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _abandoned = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<Workload> _failed = [];
     private readonly Layout _layout;
     private readonly Random _random;
@@ -130,8 +131,24 @@ public sealed class World
     /// <summary>Has all workloads check a backup that serves again.</summary>
     public Task CheckRestoredAsync(RestoredBackup backup) => ForAllAsync(workload => workload.CheckRestoredAsync(backup));
 
+    /// <summary>Ends the world at once with a single finding, for a fault that breaks the promises of all workloads and would never come to rest.</summary>
+    public void Abandon(string symptom, string details, Message? message = null)
+    {
+        Ledger.ReportAlone(symptom, details, message);
+        _abandoned.TrySetResult();
+    }
+
     /// <summary>Runs all phases. The findings are in the <see cref="Ledger"/>, and the servers still run.</summary>
     public async Task RunAsync()
+    {
+        await await Task.WhenAny(RunPhasesAsync(), _abandoned.Task);
+        End(_ended);
+    }
+
+    /// <summary>Cancels on the world's own thread, which <c>CancelAsync</c> would leave.</summary>
+    private static void End(CancellationTokenSource phase) => phase.Cancel();
+
+    private async Task RunPhasesAsync()
     {
         var sites = Sites.Select(static site => $"{site} ({string.Join(", ", site.Processes)}){string.Concat(site.Hubs.Select(static hub => $" at {hub}"))}");
         Story.Tell("world", $"seed {Options.Seed}: {string.Join("; ", sites)}; accounts {string.Join(", ", Accounts)}");
@@ -155,11 +172,7 @@ public sealed class World
         await Ledger.CloseAsync();
         await ForAllAsync(static workload => workload.FinishAsync());
         await Ledger.CloseAsync();
-        End(_ended);
     }
-
-    /// <summary>Cancels on the world's own thread, which <c>CancelAsync</c> would leave.</summary>
-    private static void End(CancellationTokenSource phase) => phase.Cancel();
 
     private async Task StartServersAsync()
     {

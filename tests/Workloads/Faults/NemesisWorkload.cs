@@ -165,7 +165,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         {
             Stage.SetDelay(one.Machine, other.Machine, delay);
             await World.WaitAsync(outage, World.StormEnded);
-            Stage.SetDelay(one.Machine, other.Machine, TimeSpan.FromMicroseconds(100));
+            Stage.SetDelay(one.Machine, other.Machine, one.DelayTo(other));
         }
     }
 

@@ -11,6 +11,7 @@ public sealed class Ledger
     private readonly List<Message> _messages = [];
     private readonly List<Destination> _open = [];
     private readonly List<Finding> _findings = [];
+    private bool _isFinal;
 
     internal Ledger(World world) => _world = world;
 
@@ -52,6 +53,11 @@ public sealed class Ledger
     /// <summary>Notes a broken promise. The symptom has no names or numbers of this world.</summary>
     public void Report(string symptom, string details, Message? message = null)
     {
+        if (_isFinal)
+        {
+            return;
+        }
+
         if (_findings.Find(finding => finding.Symptom == symptom) is { } known)
         {
             known.Count++;
@@ -63,6 +69,17 @@ public sealed class Ledger
     }
 
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);
+
+    /// <summary>Notes a finding in place of all others, which may be its consequences.</summary>
+    internal void ReportAlone(string symptom, string details, Message? message)
+    {
+        if (!_isFinal)
+        {
+            _findings.Clear();
+            Report(symptom, details, message);
+            _isFinal = true;
+        }
+    }
 
     /// <summary>Waits for all that is still owed, with no further request, and reports what does not come.</summary>
     internal async Task CloseAsync()

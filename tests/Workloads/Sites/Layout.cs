@@ -46,6 +46,13 @@ internal sealed class Layout(World world, Random random)
         {
             world.Sites.ForEach(static site => site.Settings.Block("streaming")["encryption_key"] = $"first key of {site.Name}");
         }
+
+        if (leaves > 0 && random.Chance(0.25))
+        {
+            world.Sites.ForEach(static site => site.Settings.Block("feature_flags")["js_ack_fc_v2"] = true);
+        }
+
+        SetApart();
     }
 
     /// <summary>Adds a process with the ports that its site's settings ask for.</summary>
@@ -80,7 +87,27 @@ internal sealed class Layout(World world, Random random)
 
         site.Processes.Add(server);
         _processes++;
+        SetDelays(server);
         return server;
+    }
+
+    /// <summary>Makes the lines between sites long. They always are where leaves and regions form a ring, in which a message that circles costs less then.</summary>
+    private void SetApart()
+    {
+        var isRing = world.Leaves.Exists(static leaf => leaf.SpansRegions);
+        if (world.Sites.Count > 1 && world.Stage.Offers(StageFault.Network) && (random.Chance(0.4) || isRing))
+        {
+            world.Sites.ForEach(site => site.Distance = random.Seconds(isRing ? 0.01 : 0.001, 0.03));
+            world.Sites.ForEach(site => site.Processes.ForEach(SetDelays));
+        }
+    }
+
+    private void SetDelays(Server server)
+    {
+        foreach (var other in world.Sites.Where(site => site != server.Site && server.Site.Distance > TimeSpan.Zero).SelectMany(static site => site.Processes))
+        {
+            world.Stage.SetDelay(server.Machine, other.Machine, server.DelayTo(other));
+        }
     }
 
     private Site Add(string name, SiteRole role, int servers)

@@ -47,6 +47,9 @@ public sealed class Server
     /// <summary><c>address:port</c> for a <c>listen</c> setting.</summary>
     public string ListenOf(Port port) => $"{Machine.Address}:{Machine.NumberOf(port)}";
 
+    /// <summary>The time that bytes take between it and another process, without a fault.</summary>
+    public TimeSpan DelayTo(Server other) => TimeSpan.FromMicroseconds(100) + (other.Site == Site ? TimeSpan.Zero : Site.Distance + other.Site.Distance);
+
     /// <summary>Takes the sole right to stop, start or pause it; false if another workload has that.</summary>
     public bool TryHold() => !IsHeld && (IsHeld = true);
 

@@ -21,6 +21,15 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>The regions that the remotes of a leaf list.</summary>
     public List<Site> Hubs { get; } = [];
 
+    /// <summary>Its share of the time that bytes take between it and another site.</summary>
+    public TimeSpan Distance { get; set; }
+
+    /// <summary>Whether it is a leaf of several servers whose remotes list several regions, so that its servers may end up at different ones.</summary>
+    public bool SpansRegions => Hubs.Count > 1 && Processes.Count > 1;
+
+    /// <summary>Whether the subjects of its acks name its domain and the account.</summary>
+    public bool HasLongAcks => Settings.ContainsKey("gateway") || (bool?)Settings["feature_flags"]?["js_ack_fc_v2"] == true;
+
     /// <summary>Its JetStream domain. The regions share theirs, and have none in a world without leaves.</summary>
     public string? Domain => (string?)Settings["jetstream"]?["domain"];
 

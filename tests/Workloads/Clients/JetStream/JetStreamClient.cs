@@ -63,7 +63,9 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
         for (var (tried, isInDoubt) = (1, false); ; tried++)
         {
             var answer = new ApiAnswer(await nats.RequestAsync(message.Subject, message.Payload, headers));
-            isInDoubt |= answer.IsLost;
+
+            // A publish for a region that is out of reach may have got there before the line broke.
+            isInDoubt |= answer.IsLost || (answer.Error == ApiAnswer.Unavailable && World.Regions.Count > 1);
             if (answer.IsSuccess)
             {
                 message.Acknowledge($"{answer} at {nats.Server}");
