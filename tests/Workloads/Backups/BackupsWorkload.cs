@@ -1,0 +1,135 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Backups;
+
+/// <summary>
+/// An operator who backs up whole sites under traffic and faults, to files and as generations. In the end each good backup that is still there is restored on
+/// new machines, and all workloads hold it against the ledger.
+/// </summary>
+public sealed class BackupsWorkload(World world) : Workload(world)
+{
+    /// <summary>Each costs the start of a server, and a reading of all that it has.</summary>
+    private const int MostGood = 4;
+
+    private readonly List<Place> _places = [];
+    private int _copies;
+
+    public override double Share => 0.45;
+
+    private List<SavedBackup> Good => [.. _places.SelectMany(static place => place.Good)];
+
+    public override async Task RunAsync()
+    {
+        foreach (var site in World.Sites.Where(site => site == World.Main || Random.Chance(0.5)))
+        {
+            _places.Add(new Place(site, $"generations-of-{site}", Random.Pick(1, 2, 3, 24, 24)));
+            _places.AddRange(Random.Chance(0.5) ? [new Place(site, $"{site}.backup", Keep: null)] : []);
+        }
+
+        var pause = World.Storm.TotalSeconds / World.Slowness / 6;
+        while (await PauseAsync(pause) && Good.Count < MostGood)
+        {
+            await TakeAsync(Random.Pick(_places), new Random(Random.Next()));
+        }
+    }
+
+    public override async Task FinishAsync()
+    {
+        if (Good.Count == 0 && Step("backs up after the faults"))
+        {
+            var place = _places[0];
+            if (!await World.EventuallyAsync(() => SaveAsync(place, [(Random.Pick(place.Site.Processes), null)])))
+            {
+                Ledger.Report("backup: fails after the faults", $"{place.Name} gets no backup.");
+            }
+        }
+
+        foreach (var place in _places)
+        {
+            await ListAsync(place, "--verify");
+        }
+
+        foreach (var backup in Good)
+        {
+            await RestoreAsync(backup, new Random(Random.Next()));
+        }
+    }
+
+    private async Task TakeAsync(Place place, Random random)
+    {
+        var commands = Enumerable.Range(0, random.Chance(0.15) ? 2 : 1)
+            .Select(_ => (Server: random.Pick(place.Site.Processes), KillAfter: random.Chance(0.2) ? random.Seconds(0.002, 1) : (TimeSpan?)null)).ToList();
+        var how = commands.Select(static command => $"at {command.Server}{(command.KillAfter is { } time ? $", killed after {time.TotalSeconds:F3} s" : "")}");
+        if (Step($"backs up to {place.Name}{(place.Keep is { } keep ? $", keeping {keep}," : "")} {string.Join(" and ", how)}"))
+        {
+            await SaveAsync(place, commands);
+            await (random.Chance(0.3) ? ListAsync(place, random.Pick("--list", "--verify")) : Task.CompletedTask);
+        }
+    }
+
+    /// <summary>Runs backups to one place at the same time, and returns whether any is good.</summary>
+    private async Task<bool> SaveAsync(Place place, List<(Server Server, TimeSpan? KillAfter)> commands)
+    {
+        var results = await Task.WhenAll(commands.Select(command => this.BackUpAsync(command.Server, place.Name, place.Keep, killAfter: command.KillAfter)));
+        var good = results.OfType<SavedBackup>().ToList();
+        if (place.Keep is null)
+        {
+            // A command that did not report the backup good may still have replaced the file.
+            var newest = good.FirstOrDefault() ?? place.Good.FirstOrDefault();
+            place.Good.Clear();
+            place.Good.AddRange(newest is null ? [] : [newest with { EndedAt = World.Now }]);
+        }
+        else
+        {
+            place.Good.AddRange(good);
+        }
+
+        return good.Count > 0;
+    }
+
+    /// <summary>Holds a list of the generations against those that were reported good, and forgets the ones that newer ones have pushed out.</summary>
+    private async Task ListAsync(Place place, string option)
+    {
+        if (place.Keep is not { } keep || place.Good.Count == 0)
+        {
+            return;
+        }
+
+        var result = await BackupCommands.RunAsync(this, ["backup", option, World.Stage.PathOf(place.Name)]);
+        if (!result.IsDone)
+        {
+            Ledger.Report($"good backup: {option} fails", $"{place.Name}: {result.Output}{result.Errors}");
+        }
+
+        var listed = BackupCommands.GenerationsIn(result);
+        foreach (var gone in place.Good.FindAll(backup => !listed.Contains(backup.Generation!)))
+        {
+            place.Good.Remove(gone);
+            if (listed.Count(name => string.CompareOrdinal(name, gone.Generation) > 0) < keep)
+            {
+                Ledger.Report("good backup: is removed too early", $"{gone} is gone, though {keep} are to stay: {result.Output}");
+            }
+        }
+    }
+
+    private async Task RestoreAsync(SavedBackup backup, Random random)
+    {
+        var (name, servers) = ($"copy{++_copies}", backup.Site.Servers.Count >= 3 && random.Chance(0.12) ? 3 : 1);
+        var getsKey = backup.Keys.Count == 0 && random.Chance(0.15);
+        var keys = getsKey ? new JsonObject { ["streaming"] = new JsonObject { ["encryption_key"] = $"first key of {name}" } } : backup.Keys;
+        if (Step($"restores {backup}, of {backup.BegunAt.TotalSeconds:F3} to {backup.EndedAt.TotalSeconds:F3} s, as {name} with {servers} servers"
+                + (getsKey ? " and a key" : ""))
+            && await CopySite.StartAsync(this, backup, name, servers, keys) is { } copy)
+        {
+            await World.CheckRestoredAsync(new RestoredBackup($"{backup}", backup.Site, copy, backup.BegunAt, backup.EndedAt));
+            await CopySite.KillAsync(copy);
+        }
+    }
+
+    /// <summary>A directory of generations, or a file if <paramref name="Keep"/> is null.</summary>
+    private sealed record Place(Site Site, string Name, int? Keep)
+    {
+        public List<SavedBackup> Good { get; } = [];
+    }
+}
