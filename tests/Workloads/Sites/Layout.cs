@@ -135,8 +135,9 @@ internal sealed class Layout(World world, Random random)
 
         var cluster = site.Settings.Block("cluster");
         cluster["name"] = site.Name;
-        cluster["routes"] = site.Servers.Select(static server => $"nats://{server.AddressOf(Port.Routes)}").ToJson();
-        if (random.Chance(0.3))
+        var login = random.Chance(0.3) ? "route:first-password@" : "";
+        cluster["routes"] = site.Servers.Select(server => $"nats://{login}{server.AddressOf(Port.Routes)}").ToJson();
+        if (login.Length > 0)
         {
             cluster["authorization"] = new JsonObject { ["user"] = "route", ["password"] = "first-password" };
         }

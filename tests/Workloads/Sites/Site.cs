@@ -30,6 +30,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Whether the subjects of its acks name its domain and the account.</summary>
     public bool HasLongAcks => Settings.ContainsKey("gateway") || (bool?)Settings["feature_flags"]?["js_ack_fc_v2"] == true;
 
+    /// <summary>Whether an operator is in the middle of a procedure, such as a change of the key, beside which no other one is begun.</summary>
+    public bool IsInMaintenance { get; set; }
+
     /// <summary>Its JetStream domain. The regions share theirs, and have none in a world without leaves.</summary>
     public string? Domain => (string?)Settings["jetstream"]?["domain"];
 
