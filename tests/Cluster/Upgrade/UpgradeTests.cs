@@ -14,7 +14,7 @@ using Xunit;
 namespace Bayou.ClusterTests.Upgrade;
 
 /// <summary>Clusters of servers of the released build and of this one, for as long as they use no feature that the released ones do not know.</summary>
-public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper output) : IClassFixture<ReleasedServer>
+public sealed class UpgradeTests(ITestOutputHelper output)
 {
     /// <summary>Log text of a server whose replica has another state than its leader's.</summary>
     private const string SetAside = "differs from its leader";
@@ -34,7 +34,7 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
 
     private async Task RollAsync(string release, bool hasLockedPorts)
     {
-        var old = await released.GetProgramAsync(release);
+        var old = await ReleasedServer.GetProgramAsync(release);
         using var directory = new TemporaryDirectory();
         await using var cluster = Prepare(directory.Path, out var settings, hasLockedPorts);
         await using var gateway = PrepareGateway(directory.Path, settings);
@@ -80,7 +80,7 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     {
         using var directory = new TemporaryDirectory();
         await using var cluster = ServerCluster.PrepareThree(directory.Path, static node => node with { More = "jetstream: enabled" });
-        cluster["c"].Program = await released.GetProgramAsync(release);
+        cluster["c"].Program = await ReleasedServer.GetProgramAsync(release);
         await cluster.RestoreAsync();
         foreach (var creator in cluster.Nodes)
         {
@@ -110,7 +110,7 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     public async Task Replicas_of_both_builds_stay_equal()
     {
         const int channelCount = 100;
-        var old = await released.GetProgramAsync();
+        var old = await ReleasedServer.GetProgramAsync();
         using var directory = new TemporaryDirectory();
         await using var cluster = Prepare(directory.Path, out _);
         cluster["a"].Program = old;
@@ -150,7 +150,7 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     {
         using var directory = new TemporaryDirectory();
         var launch = new ServerLaunch { Directory = directory.Path, Flags = ["-js"] };
-        await using (var old = await ServerProcess.StartAsync(launch with { Program = await released.GetProgramAsync(ReleasedServer.Third) }))
+        await using (var old = await ServerProcess.StartAsync(launch with { Program = await ReleasedServer.GetProgramAsync(ReleasedServer.Third) }))
         {
             await using var client = await NatsConnection.ConnectAsync(old.Port);
             await client.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.>"],"allow_msg_schedules":true}""");
@@ -175,7 +175,7 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     [Trait("Stage", "long")]
     public async Task Store_of_a_higher_level_is_left_as_it_is_by_servers_that_do_not_know_it()
     {
-        var old = await released.GetProgramAsync();
+        var old = await ReleasedServer.GetProgramAsync();
         using var directory = new TemporaryDirectory();
         var launch = new ServerLaunch { Directory = directory.Path };
         await using (var server = await ServerProcess.StartAsync(launch))
