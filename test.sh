@@ -2,9 +2,10 @@
 # Tests the sources as they stand. The last line sums up, "N passed, N failed"; the exit code is 0 only if nothing failed.
 #
 #   ./test.sh                            quick, after every change: unit tests, released stores, seeds of the simulation, a server with two clients
-#   ./test.sh all                        all that must hold before a change lands, as CI runs it
+#   ./test.sh all                        every protocol, a test of each promise, and fixed seeds of the worlds
 #   ./test.sh extended                   the tests of single features that need processes of their own
-#   ./test.sh long                       both stages with a fresh seed, and what takes longer still
+#   ./test.sh ci                         both of these with one build: all that must hold before a change lands
+#   ./test.sh long [part]                every test with a fresh seed, and what takes longer still; one of LONG_PARTS, or all in turn
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
 set -uo pipefail
 cd "$(dirname "$0")"
@@ -19,12 +20,35 @@ readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants 
 readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the tests alone.
 export PATH="$PATH:$TOOLS/bin:$TOOLS/s3/bin"
 readonly STAGE="${1:-quick}"
+readonly SIMULATION_SEEDS=200 WORLD_SEEDS=60 # The fixed ones, from 1 on.
+
+# Parts of `long`, each of at most 40 minutes on two cores: its name, and what it runs. Suite/Folder stands for the tests in that folder,
+# and Suite for all its others, so a new test is always in a part. A word that begins with long_ is a function.
+readonly LONG_PARTS=(
+  "unit        Unit Fuzz"
+  "simulation  Simulation long_simulation"
+  "mutants     Mutants"
+  "worlds      long_worlds"
+  "real-worlds Worlds"
+  "protocols   Conformance"
+  "clients     Mqtt NatsNet"
+  "packages    Packages"
+  "process     Process"
+  "stores      Process/Backups Process/Databases Process/Killing Process/Tracing"
+  "migration   Process/Importing Process/Streams Process/Takeover"
+  "portable    long_portable"
+  "cluster     Cluster"
+  "operations  Cluster/Topology Cluster/WalkThrough"
+  "regions     Cluster/SuperClusters Cluster/Chaos"
+  "upgrade     Cluster/Upgrade"
+)
+
 WORK=$(mktemp -d)
 readonly WORK
-suite_timeout=900 # Seconds; what hangs has failed like anything else.
+suite_timeout=1800 # Seconds; what hangs has failed like anything else.
 passed=0 failed=0 skipped=0
 times=()    # What took a second or more, and how long.
-beside=""   # Process that runs the simulation beside the other suites.
+beside=""   # Process that runs the simulation and the worlds beside the other suites.
 
 end_jobs() {
   kill $(jobs -p) 2>/dev/null
@@ -95,8 +119,12 @@ finish() {
   exit "$((failed > 0))"
 }
 
-# The compiler would spend a third of its time on optimizing its own methods, most of which it needs a few hundred times.
-build() { DOTNET_TC_CallCountThreshold=0x800 dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary; }
+# The compiler would spend a third of its time on optimizing its own methods, most of which it needs a few hundred times. It counts
+# calls at once, since the runtime would wait for a pause in which no new method is called. And it collects garbage seldom, on one thread.
+build() {
+  DOTNET_TC_CallCountThreshold=0x800 DOTNET_TC_CallCountingDelayMs=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 \
+    dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary
+}
 
 # The solution leaves out the mutants, which are the core compiled once more. This only checks that their faults still fit its sources.
 weave() {
@@ -221,11 +249,12 @@ program_of() {
 
 # run_program <suite> [option of xunit's runner...]. Most servers are gone after some seconds: to compile anew what was called often, as
 # the runtime does from the first moment on, takes a quarter of their processor time and pays only where they stay.
+# Simulated worlds stay.
 run_program() {
   local name=$1 start=$SECONDS status settings=()
   shift
   rm -f "$WORK/$name.xml"
-  ! has_servers "$name" || settings=("DOTNET_TC_CallCountingDelayMs=$COMPILE_BETTER_AFTER")
+  [[ "$name" == Worlds ]] || ! has_servers "$name" || settings=("DOTNET_TC_CallCountingDelayMs=$COMPILE_BETTER_AFTER")
   limited env "${settings[@]}" dotnet "$(program_of "$name").dll" -noColor -noLogo -preEnumerateTheories -result-xml "$WORK/$name.xml" "$@"
   status=$?
   printf '%d' "$((SECONDS - start))" >"$WORK/$name.seconds"
@@ -263,16 +292,18 @@ run_suite() {
 # Whether a suite starts servers as processes, but for the one that makes packages and starts those.
 has_servers() { [[ "$1" != Packages ]] && grep -rqwE 'ServerProcess|RunningServer' "tests/$1" --include='*.cs' --exclude-dir=obj; }
 
-# run_suites [option of the runner...]: all of them, one after the other, since some have limits of half a second. Where tests
-# wait for servers most of the time, there is room for more of them; but not for more clusters, whose servers give each other up
-# when they get no processor. While the simulation runs beside the others it is left out, and so are the mutants.
+# threads_of <suite>. Where tests wait for servers most of the time, there is room for more of them; but not for more clusters, whose
+# servers give each other up when they get no processor.
+threads_of() { if [[ "$1" != Cluster && "$1" != Worlds ]] && has_servers "$1"; then printf 2x; else printf 1x; fi; }
+
+# run_suites [option of the runner...]: all of them, one after the other, since some have limits of half a second. The simulation is
+# left out while it runs beside the others, and `all` has no test of the mutants.
 run_suites() {
-  local name threads
+  local name
   for name in $(suites); do
-    [[ -z "$beside" || ("$name" != Simulation && "$name" != Mutants) ]] || continue
-    threads=1x
-    if [[ "$name" != Cluster ]] && has_servers "$name"; then threads=2x; fi
-    run_suite "$name" -maxThreads "$threads" "$@"
+    [[ "$name" != Simulation || -z "$beside" ]] || continue
+    [[ "$name" != Mutants || "$STAGE" != all ]] || continue
+    run_suite "$name" -maxThreads "$(threads_of "$name")" "$@"
   done
 }
 
@@ -286,32 +317,43 @@ suites() {
 # Whole clusters on virtual machines, a run for each seed. Fails if a run does, or if something that runs are there for never happened.
 simulate() { limited dotnet "$(program_of Simulation).dll" run --first-seed "${BAYOU_SEED:-1}" --seeds "$1"; }
 
-# run_beside [option of the runner...]: the simulation minds no other load, so it gets what the other suites leave of the processors.
+# The same without the table of what happened how often.
+simulate_quietly() {
+  if simulate "$1" >"$WORK/simulation.log"; then tail -n 1 "$WORK/simulation.log"; else cat "$WORK/simulation.log" && return 1; fi
+}
+
+# run_worlds <option...>: whole servers on virtual machines with their clients, an operator and faults, a world for each seed.
+run_worlds() { limited dotnet "$(program_of Worlds).dll" run --first-seed "${BAYOU_SEED:-1}" "$@"; }
+
+# run_beside [option of the runner...]: simulations mind no other load, so they get what the other suites leave of the processors.
 run_beside() {
   trap end_jobs EXIT
   trap exit TERM
   renice -n 10 -p "$BASHPID" >/dev/null
-  simulate 200
-  printf '%d' $? >"$WORK/seeds.status"
-  run_program Simulation "$@" >"$WORK/Simulation.out" 2>&1
+  suite_timeout=2700 # That may be little for as long as those run.
+  keep seeds simulate "$SIMULATION_SEEDS"
+  keep Simulation run_program Simulation "$@"
+  keep worlds run_worlds --seeds "$WORLD_SEEDS"
 }
+
+# keep <name> <command...>: its output and its exit code, for `show`.
+keep() {
+  "${@:2}" >"$WORK/$1.kept" 2>&1
+  printf '%d' $? >"$WORK/$1.status"
+}
+
+show() { cat "$WORK/$1.kept" && [[ -s "$WORK/$1.status" ]] && return "$(<"$WORK/$1.status")"; }
 
 # Waits for the end of run_beside, and counts its tests.
 finish_beside() {
-  local status
+  local start=$SECONDS
   wait "$beside"
-  status=$?
-  check "Simulation: 200 seeds" show_seeds
+  took "Waiting for the simulations" "$((SECONDS - start))"
+  check "Simulation: $SIMULATION_SEEDS seeds" show seeds
   say Simulation
-  cat "$WORK/Simulation.out"
-  tally Simulation "$status"
-}
-
-show_seeds() { cat "$WORK/seeds.log" && return "$(<"$WORK/seeds.status")"; }
-
-# The same without the table of what happened how often.
-simulate_quietly() {
-  if simulate "$1" >"$WORK/simulation.log"; then tail -n 1 "$WORK/simulation.log"; else cat "$WORK/simulation.log" && return 1; fi
+  show Simulation
+  tally Simulation $?
+  check "Worlds: $WORLD_SEEDS seeds" show worlds
 }
 
 # Starts a server of its own on free ports and waits until it serves.
@@ -337,7 +379,7 @@ quick() {
   check "Build" build Solution.sln '-t:tests\Unit;tests\Simulation;tests\Process' || finish
   run_suite Unit -trait- Stage=long -trait- Stage=extended -trait- Kind=Process # Those start other programs.
   run_suite Process -class '*.ReleasedStoreTests'
-  check "Simulation: 200 seeds" simulate_quietly 200
+  check "Simulation: $SIMULATION_SEEDS seeds" simulate_quietly "$SIMULATION_SEEDS"
   check "Server" start_server || return
   check "Load: stan-consume" load stan-consume
   if ! has node || ! has npm; then
@@ -349,17 +391,20 @@ quick() {
   fi
 }
 
-all() {
+# before_landing <function that installs> <option of the runner...>: the work that `all` and `ci` share.
+before_landing() {
   local scenario installing
-  install_programs &
+  "$1" &
   installing=$!
+  shift
+  check "Every long test is in a part" parts_are_whole
   check "Build" build Solution.sln || finish
-  check "The mutants fit the sources" weave
+  if [[ "$STAGE" == all ]]; then check "The mutants fit the sources" weave; else build_mutants; fi
   wait "$installing"
   publish_server
-  run_beside -trait- Stage=long -trait- Stage=extended >"$WORK/seeds.log" 2>&1 &
+  run_beside "$@" &
   beside=$!
-  run_suites -trait- Stage=long -trait- Stage=extended
+  run_suites "$@"
   finish_beside
   if check "Server" start_server; then
     for scenario in pub pubsub request stan-pub stan-consume stan-group stan-replay; do check "Load: $scenario" load "$scenario"; done
@@ -368,30 +413,76 @@ all() {
   git ls-files -z '*.cs' | xargs -0 wc -l | sort -rn | sed -n 2,11p
 }
 
-build_everything() {
-  check "Build" build Solution.sln || finish
-  check "Build of the mutants" build tests/Mutants || finish
-  publish_server
-}
+build_mutants() { check "Build of the mutants" build tests/Mutants; }
+
+all() { before_landing install_programs -trait- Stage=long -trait- Stage=extended; }
+
+ci() { before_landing install_extended -trait- Stage=long; }
 
 extended() {
   install_extended
-  build_everything
+  check "Build" build Solution.sln || finish
+  build_mutants
+  publish_server
   run_suites -trait Stage=extended -trait- Stage=long
 }
 
+part_names() { printf '%s\n' "${LONG_PARTS[@]}" | awk '{ print $1 }'; }
+
+# steps_of [part]: what it runs, or all parts do, one on each line.
+steps_of() { printf '%s\n' "${LONG_PARTS[@]}" | awk -v part="${1:-}" 'part == "" || $1 == part { for (i = 2; i <= NF; i++) print $i }'; }
+
+# Each suite is in exactly one part, each folder exists and is in one, and the nightly workflow has every part. Prints what differs.
+parts_are_whole() {
+  diff <(steps_of | sort) <({ suites && compgen -A function long_ && steps_of | grep / | (cd tests && xargs ls -d); } | sort -u) &&
+    diff <(part_names) <(sed -n 's/^ \{10\}- //p' .github/workflows/nightly.yml)
+}
+
+# run_step <Suite or Suite/Folder>. The long tests run after the others, as they would take the processors from those with tight limits.
+run_step() {
+  local name=${1%/*} folder options
+  options=(-maxThreads "$(threads_of "$name")")
+  if [[ $1 == */* ]]; then
+    options+=(-class "*.${1#*/}.*")
+  else
+    for folder in $(steps_of | sed -n "s:^$name/::p"); do options+=(-class- "*.$folder.*"); done
+  fi
+  run_suite "$name" "${options[@]}" -trait- Stage=long
+  run_suite "$name" "${options[@]}" -trait Stage=long
+}
+
+long_simulation() { check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"; }
+
+long_worlds() { check "Worlds: fresh seeds" run_worlds --minutes 35; }
+
+# Once more with the store that other systems than Linux have.
+long_portable() { BAYOU_PORTABLE_DISK=1 run_suite Process -trait- Stage=long; }
+
+# long [part]
 long() {
+  local steps step
+  steps=$(steps_of "${1:-}")
+  if [[ -z "$steps" ]]; then
+    printf 'There is no part %s. Allowed: %s\n' "$1" "$(part_names | paste -sd, - | sed 's/,/, /g')"
+    exit 1
+  fi
   suite_timeout=3600
-  install_long
-  build_everything
+  check "Every long test is in a part" parts_are_whole
+  case "${1:-}" in
+    simulation | mutants | worlds) check "Build" build "tests/${1^}" || finish ;; # These start no server.
+    *)
+      install_long
+      check "Build" build Solution.sln || finish
+      [[ -n "${1:-}" ]] || build_mutants
+      publish_server
+      ;;
+  esac
   export BAYOU_PROPERTY_CASES="${BAYOU_PROPERTY_CASES:-100000}" BAYOU_KILL_ROUNDS="${BAYOU_KILL_ROUNDS:-50}"
   export BAYOU_SEED="${BAYOU_SEED:-$((RANDOM * 32768 + RANDOM))}"
   say "BAYOU_SEED=$BAYOU_SEED repeats this run"
-  run_suites -trait- Stage=long
-  run_suites -trait Stage=long
-  # Once more with the store that other systems than Linux have.
-  BAYOU_PORTABLE_DISK=1 run_suite Process -trait- Stage=long
-  check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"
+  for step in $steps; do
+    if [[ $step == long_* ]]; then "$step"; else run_step "$step"; fi
+  done
 }
 
 # one_suite <suite> [class] [option...]. What is named is run whatever its stage; a whole suite is run without its long tests.
@@ -413,10 +504,10 @@ if ! has dotnet; then
   exit 1
 fi
 case "$STAGE" in
-  quick | all | extended | long) "$STAGE" ;;
+  quick | all | extended | ci | long) "$STAGE" "${@:2}" ;;
   *)
     if [[ ! -f "tests/$STAGE/$STAGE.csproj" ]]; then
-      printf 'There is no suite %s. Allowed: quick, all, extended, long, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
+      printf 'There is no suite %s. Allowed: quick, all, extended, ci, long, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
       exit 1
     fi
     one_suite "$@"
