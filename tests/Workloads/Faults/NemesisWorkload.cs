@@ -139,7 +139,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
             from other in those
             select string.CompareOrdinal(one.Name, other.Name) < 0 ? (one.Machine, other.Machine) : (other.Machine, one.Machine)).ToList();
         links.ForEach(link => CountCut(link, 1));
-        await World.WaitAsync(outage, World.StormEnded);
+        await TroubleAsync(these.Select(static one => one.Site).Intersect(those.Select(static other => other.Site)), outage);
         links.ForEach(link => CountCut(link, -1));
     }
 
@@ -153,6 +153,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         if (Step($"resets the connections between {one} and {other}"))
         {
             Stage.ResetConnections(one.Machine, other.Machine);
+            return TroubleAsync(one.Site == other.Site ? [one.Site] : [], TimeSpan.Zero);
         }
 
         return Task.CompletedTask;
@@ -164,9 +165,18 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         if (Step($"delays the bytes between {one} and {other} by {Length(delay)} for {Length(outage)}"))
         {
             Stage.SetDelay(one.Machine, other.Machine, delay);
-            await World.WaitAsync(outage, World.StormEnded);
+            await TroubleAsync(one.Site == other.Site ? [one.Site] : [], outage);
             Stage.SetDelay(one.Machine, other.Machine, one.DelayTo(other));
         }
+    }
+
+    /// <summary>Waits out a fault of the network, and notes it at the sites that have it between their own processes.</summary>
+    private async Task TroubleAsync(IEnumerable<Site> sites, TimeSpan outage)
+    {
+        var troubled = sites.ToList();
+        troubled.ForEach(site => site.Troubles.Begin(World.Now));
+        await World.WaitAsync(outage, World.StormEnded);
+        troubled.ForEach(site => site.Troubles.End(World.Now));
     }
 
     private (Server One, Server Other) DrawPair(Random random)

@@ -51,11 +51,21 @@ public sealed class Server
     public TimeSpan DelayTo(Server other) => TimeSpan.FromMicroseconds(100) + (other.Site == Site ? TimeSpan.Zero : Site.Distance + other.Site.Distance);
 
     /// <summary>Takes the sole right to stop, start or pause it; false if another workload has that.</summary>
-    public bool TryHold() => !IsHeld && (IsHeld = true);
+    public bool TryHold()
+    {
+        if (IsHeld)
+        {
+            return false;
+        }
+
+        Site.Troubles.Begin(_world.Now);
+        return IsHeld = true;
+    }
 
     /// <summary>Gives the right back, and starts the server if it is down.</summary>
     public void Release()
     {
+        Site.Troubles.End(_world.Now);
         (IsHeld, MayDie) = (false, false);
         Start();
     }

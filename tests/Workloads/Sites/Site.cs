@@ -18,6 +18,8 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Settings that all its processes have.</summary>
     public JsonObject Settings { get; } = [];
 
+    public Troubles Troubles { get; } = new();
+
     /// <summary>The regions that the remotes of a leaf list.</summary>
     public List<Site> Hubs { get; } = [];
 
