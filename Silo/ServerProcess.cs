@@ -31,7 +31,7 @@ internal static class ServerProcess
     /// How long an orderly stop may take. Orleans records its leaving in a table that needs a quorum, and would retry for minutes if the quorum is gone, as
     /// when a whole cluster is stopped. Supervisors usually give a server ten seconds to stop.
     /// </summary>
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(8);
+    public static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(8);
 
     /// <param name="options">The options of the server.</param>
     /// <param name="loaded">The result of loading the options, with warnings and host configuration.</param>

@@ -30,6 +30,9 @@ internal static class CommonServices
     /// <summary>How long new clients wait for the streams when other servers could take them.</summary>
     public static readonly TimeSpan ClusterTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long the services may take to stop in good order.</summary>
+    public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(6);
+
     /// <summary>Creates a host builder with the server's log.</summary>
     public static WebApplicationBuilder CreateBuilder(ServerOptions options, IConfiguration configuration)
     {
@@ -47,9 +50,10 @@ internal static class CommonServices
         builder.Services.Configure<HostOptions>(host =>
         {
             host.ServicesStartConcurrently = true;
-            host.ShutdownTimeout = TimeSpan.FromSeconds(6);
+            host.ShutdownTimeout = ShutdownTimeout;
         });
-        builder.Services.AddKeyedSingleton<TimeProvider, SteadyTime>(KeyedService.AnyKey);
+        builder.Services.AddKeyedSingleton<TimeProvider>(
+            KeyedService.AnyKey, static (provider, _) => new SteadyTime(provider.GetRequiredService<TimeProvider>()));
         builder.Services.AddSingleton<ProcessExit>(static provider => exitCode =>
         {
             provider.FlushLogs();

@@ -1,1 +1,20 @@
-return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);
+using System.CommandLine;
+using Bayou.Worlds.Command;
+using Bayou.Worlds.Simulated;
+
+if (args is [RunVerb.Name or ReplayVerb.Name or ShrinkVerb.Name, ..])
+{
+    FixedRuntime.Enter();
+}
+else if (args is not ["--help" or "-h"])
+{
+    return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);
+}
+
+var root = new RootCommand("Runs whole servers with clients, an operator and faults. Everything in a world follows from its seed.")
+{
+    RunVerb.Create(),
+    ReplayVerb.Create(),
+    ShrinkVerb.Create(),
+};
+return root.Parse(args).Invoke();

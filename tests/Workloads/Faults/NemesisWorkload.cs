@@ -23,7 +23,9 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         faults.AddRange(Stage.Offers(StageFault.PowerCut) ? [CutPowerAsync, BlackOutAsync] : []);
         faults.AddRange(Stage.Offers(StageFault.FullDisk) ? [FillDiskAsync] : []);
         faults.AddRange(Stage.Offers(StageFault.ClockJump) ? [JumpClockAsync] : []);
-        faults.AddRange(Stage.Offers(StageFault.Network) && Everything.Count > 1 ? [IsolateAsync, CutLinkAsync, ResetAsync, SlowDownAsync] : []);
+        faults.AddRange(Stage.Offers(StageFault.Network) && Everything.Count > 1
+            ? [IsolateAsync, CutLinkAsync, ResetAsync, SlowDownAsync, SpoilCallsAsync]
+            : []);
         var chosen = faults.FindAll(_ => Random.Chance(0.35));
         chosen.Add(Random.Pick(faults));
         if (Stage.Offers(StageFault.Network) && World.Sites.Count > 1)
@@ -177,6 +179,17 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         troubled.ForEach(site => site.Troubles.Begin(World.Now));
         await World.WaitAsync(outage, World.StormEnded);
         troubled.ForEach(site => site.Troubles.End(World.Now));
+    }
+
+    private async Task SpoilCallsAsync(Random random)
+    {
+        var (percent, outage) = (random.Pick(1, 1, 5), DrawOutage(random));
+        if (Step($"holds up or loses {percent} % of the grain calls for {Length(outage)}"))
+        {
+            Stage.SetCallFaults(percent / 100.0);
+            await TroubleAsync(World.Sites, outage);
+            Stage.SetCallFaults(0);
+        }
     }
 
     private (Server One, Server Other) DrawPair(Random random)

@@ -35,4 +35,7 @@ public interface IStage
 
     /// <summary>Sets the time that bytes take from one machine to the other, in both directions.</summary>
     void SetDelay(IMachine one, IMachine other, TimeSpan delay);
+
+    /// <summary>Sets the share of the grain calls between processes that are held up or lost.</summary>
+    void SetCallFaults(double share);
 }

@@ -7,6 +7,6 @@ public enum StageFault
     FullDisk,
     ClockJump,
 
-    /// <summary>Cuts, resets and delays between machines.</summary>
+    /// <summary>Cuts, resets and delays between machines, and faults of grain calls.</summary>
     Network,
 }

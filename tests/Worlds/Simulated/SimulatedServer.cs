@@ -1,0 +1,212 @@
+using System.Diagnostics.Metrics;
+using Bayou.Hosting;
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Embedded;
+using Bayou.Hosting.Logging;
+using Bayou.Hosting.Reloading;
+using Bayou.Hosting.Stores;
+using Bayou.Records.Network;
+using Bayou.Replication;
+using Bayou.Silo;
+using Bayou.Silo.Gateways;
+using Bayou.Simulation.Engine;
+using Bayou.Simulation.Run;
+using Bayou.Storage;
+using Bayou.Workloads;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Worlds.Simulated;
+
+/// <summary>
+/// One run of <c>bayou -c file</c> on a virtual machine. It takes the place of <see cref="ServerProcess"/>, which deals with the real process: the server
+/// itself is built by the same code, with the machine's time, disk and network.
+/// </summary>
+internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
+{
+    private static readonly FileBudget Files = FileBudget.Of(0);
+
+    private readonly SimulatedMachine _machine;
+    private readonly Random _random;
+    private readonly VirtualTime _time;
+    private readonly INetwork _network;
+    private readonly SiloWork _work;
+    private WebApplication? _server;
+    private string _lastLine = "";
+
+    public SimulatedServer(SimulatedMachine machine)
+    {
+        (_machine, _random) = (machine, new Random(machine.Random.Next()));
+        var stallShare = _random.Pick(0, 0.001, 0.02);
+        Process = new VirtualProcess(machine.Stage.Loop, machine.Name)
+        {
+            Faulted = crash => Die($"Unhandled exception. {crash}"),
+            DrawQueueTime = () => _random.Exponential(TimeSpan.FromMicroseconds(_random.Chance(stallShare) ? 2000 : 10)),
+        };
+        _time = new VirtualTime(machine.Clock, Process);
+        _network = machine.Stage.Internet.Attach(machine.Ip, Process);
+        _work = new SiloWork(machine.Stage.Loop, Process, machine.Disk, isCoarse: _random.Chance(0.8));
+        Process.Schedule(_random.Seconds(0.1, 0.5), Open);
+    }
+
+    public VirtualProcess Process { get; }
+
+    /// <summary>SIGTERM.</summary>
+    public void Terminate() => Process.Schedule(TimeSpan.Zero, () =>
+    {
+        if (_server is null)
+        {
+            Process.End();
+        }
+        else
+        {
+            _server.Lifetime.StopApplication();
+        }
+    });
+
+    /// <summary>SIGHUP. A server that has not read its file yet needs none, and one that has but cannot take it yet gets it later.</summary>
+    public void Reload() => Process.Schedule(_server is null ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, () =>
+    {
+        if (_server is null)
+        {
+            Reload();
+        }
+        else
+        {
+            _server.Services.GetRequiredService<ConfigReloader>().Reload();
+        }
+    });
+
+    void IReplicaScheduler.Schedule(IThreadPoolWorkItem worker) => ThreadPool.UnsafeQueueUserWorkItem(worker, preferLocal: false);
+
+    void IReplicaScheduler.StartJournal(ISiloStore store) => _work.DriveJournal((SiloStore)store);
+
+    void IReplicaScheduler.RunLong(Func<Task> job) => _work.RunLong(job);
+
+    Task ILogTarget.WriteAsync(LogLine line, bool withTime)
+    {
+        var formatted = line.Format(processId: 0, withTime: false);
+        var text = _lastLine = formatted[(formatted.IndexOf(' ', StringComparison.Ordinal) + 1)..];
+        _machine.Stage.Tell(() => _machine.Logged?.Invoke(text));
+        return Task.CompletedTask;
+    }
+
+    Task ILogTarget.FlushAsync() => Task.CompletedTask;
+
+    ValueTask IAsyncDisposable.DisposeAsync() => ValueTask.CompletedTask;
+
+    private LoadResult Load() => ServerConfiguration.Load(["-c", _machine.ConfigurationPath], new ConfigurationEnvironment
+    {
+        ReadFile = path => path == _machine.ConfigurationPath ? _machine.Configuration : throw new FileNotFoundException(null, path),
+        HasFile = path => path == _machine.ConfigurationPath,
+        ResolveHost = host => _machine.Stage.Internet.FindAddresses(host).FirstOrDefault(),
+    });
+
+    private void Open()
+    {
+        var loaded = Load();
+        if (loaded.Options is not { } options)
+        {
+            Die($"The configuration is refused: {loaded.ErrorOutput}");
+            return;
+        }
+
+        if (options.Role == ServerRole.Gateway)
+        {
+            Build(loaded, options, store: null, notes: null);
+            return;
+        }
+
+        var (place, disk) = (new DirectoryLocation(options, Files), _machine.Disk.Mount(static time => BlockingLane.Running?.Wait(time)));
+        Process.Ended += disk.Detach;
+        _work.RunBlocking(() =>
+        {
+            var store = place.Open(disk, _machine.Sizes, Fail, _time);
+            Process.Schedule(TimeSpan.Zero, () => Build(loaded, options, store, place.Notes));
+        });
+    }
+
+    private void Build(LoadResult loaded, ServerOptions options, SiloStore? store, OperatorNotes? notes)
+    {
+        var source = new ConfigSource(options, Files, Load);
+        ServerFeature[] features = [new("Simulation", Adopt), _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
+        options = options with { Gateway = Files.Apply(options.Gateway, out _), Peers = store is null ? null : options.Peers?.For(store.Identity.Silo) };
+        var server = _server = store is null
+            ? GatewayHost.Build(options, loaded.Configuration, source, features)
+            : ServerHost.Build(options, loaded.Configuration, source, store, Fail, features);
+        KestrelHeartbeat.Remove(server.Services);
+
+        // The runtime keeps a list of all meters, which would keep every server that has ever run.
+        Process.Ended += server.Services.GetRequiredService<IMeterFactory>().Dispose;
+        notes?.WriteTo(server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
+        server.Services.GetRequiredService<ConfigReloader>().Restart = _ => Restart(server);
+        _ = ServeAsync(server, loaded.Warnings);
+    }
+
+    private void Adopt(WebApplicationBuilder builder, ServerOptions options)
+    {
+        var services = builder.Services;
+        services.Replace(ServiceDescriptor.Singleton<IHostLifetime, EmbeddedLifetime>());
+        services.Replace(ServiceDescriptor.Singleton<TimeProvider>(_time));
+        services.Replace(ServiceDescriptor.Singleton(_network));
+        services.AddSingleton<IReplicaScheduler>(this);
+        services.Replace(ServiceDescriptor.Singleton<ILoggerProvider>(_ => new ServerLoggerProvider(options.Logging, _ => this, _time)));
+
+        // A moment later, so that the log has the reason.
+        services.Replace(ServiceDescriptor.Singleton<ProcessExit>(_ => Process.Schedule(TimeSpan.FromMilliseconds(20), () => Die(_lastLine))));
+
+        // The host would time its stop by the real clock.
+        services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+    }
+
+    private async Task ServeAsync(WebApplication server, IReadOnlyList<string> warnings)
+    {
+        var told = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var stopping = server.Lifetime.ApplicationStopping;
+        stopping.Register(() =>
+        {
+            Process.Schedule(ServerProcess.StopLimit, Process.End);
+            told.SetResult();
+        });
+        try
+        {
+            await ServerHost.StartAsync(server, warnings, tooFewFiles: null, CancellationToken.None);
+            await told.Task;
+            using var limit = new CancellationTokenSource(CommonServices.ShutdownTimeout, _time);
+            await server.StopAsync(limit.Token);
+            await server.DisposeAsync();
+        }
+        catch (Exception failure) when (!stopping.IsCancellationRequested)
+        {
+            Die($"Failed to start: {failure}");
+        }
+        catch (Exception failure)
+        {
+            // The program ends in good order all the same, as when it is stopped while it waits for its cluster.
+            _machine.Stage.Tell(() => _machine.Logged?.Invoke($"[WRN] The stop was cut short: {failure.GetBaseException().Message}"));
+        }
+
+        Process.Schedule(TimeSpan.Zero, Process.End);
+    }
+
+    /// <summary>A reload that needs a new start replaces the program in its process.</summary>
+    private void Restart(WebApplication server)
+    {
+        Process.Ended += () => _machine.Stage.Tell(_machine.Start);
+        server.Lifetime.StopApplication();
+    }
+
+    private void Fail(Exception reason) => Die(reason is DiskFailureException ? reason.Message : reason.ToString());
+
+    private void Die(string reason)
+    {
+        if (Process.IsAlive)
+        {
+            Process.End();
+            _machine.Stage.Tell(() => _machine.Died?.Invoke(reason));
+        }
+    }
+}

@@ -1,0 +1,153 @@
+using System.Net;
+using System.Net.Sockets;
+using Bayou.Records;
+using Bayou.Records.Network;
+using Bayou.Simulation.Engine;
+using Bayou.Workloads;
+using Bayou.Workloads.Stages;
+using Bayou.Worlds.Simulated.Commands;
+using Bayou.Worlds.Simulated.Grains;
+using Bayou.Worlds.Simulated.Network;
+
+namespace Bayou.Worlds.Simulated;
+
+/// <summary>Whole servers, commands and the clients of a world as virtual processes on one event loop. A process has one such stage at a time.</summary>
+internal sealed class SimulatedStage : IStage, IDisposable
+{
+    public static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private static readonly IPAddress ClientsAddress = AddressOf(1);
+    private static readonly IPAddress OperatorAddress = AddressOf(2);
+
+    private readonly VirtualProcess _clients;
+    private readonly INetwork _clientsNetwork;
+    private readonly VirtualClock _clock;
+    private readonly SimulatedCommands _commands;
+    private readonly List<SimulatedMachine> _machines = [];
+    private readonly List<VirtualProcess> _running = [];
+
+    public SimulatedStage(int seed)
+    {
+        Seed = seed;
+        FixedRuntime.Pool.Clear();
+        Chance.Seeded = Draws.For(seed, nameof(Chance));
+        Loop = new EventLoop { Pool = FixedRuntime.Pool };
+        Internet = new VirtualInternet(Loop, Draws.For(seed, nameof(Internet)));
+        Orleans = new SimulatedOrleans(Loop, Draws.For(seed, nameof(Orleans)), IsUnreachable, Internet.DrawDelay);
+        _commands = new SimulatedCommands(Loop, Draws.For(seed, nameof(SimulatedCommands)));
+        _clients = new VirtualProcess(Loop, "clients");
+        _clientsNetwork = Internet.Attach(ClientsAddress, _clients);
+        _clock = new VirtualClock(Loop, Start);
+        Time = new VirtualTime(_clock, _clients);
+    }
+
+    public int Seed { get; }
+
+    public EventLoop Loop { get; }
+
+    public VirtualInternet Internet { get; }
+
+    public SimulatedOrleans Orleans { get; }
+
+    public TimeProvider Time { get; }
+
+    public bool IsSimulated => true;
+
+    public bool Offers(StageFault fault) => true;
+
+    public IMachine AddMachine(string name)
+    {
+        var machine = new SimulatedMachine(this, name, AddressOf(10 + _machines.Count));
+        Internet.AddName(machine.Host, machine.Ip);
+        _machines.Add(machine);
+        return machine;
+    }
+
+    public async Task<ClientStream> ConnectAsync(IMachine machine, Port port, CancellationToken cancellation)
+    {
+        try
+        {
+            var socket = await _clientsNetwork.ConnectAsync(new IPEndPoint(IpOf(machine), machine.NumberOf(port)), default, cancellation);
+            return new ClientStream(socket.OpenStream(ownsSocket: true), socket.Reset);
+        }
+        catch (SocketException refused)
+        {
+            throw new IOException(refused.Message, refused);
+        }
+    }
+
+    public string PathOf(string name) => _commands.PathOf(name);
+
+    public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, CancellationToken kill) => RunAsync(arguments, here: null, kill);
+
+    /// <summary>Runs a command in a process of its own.</summary>
+    public async Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, CommandMachine? here, CancellationToken kill)
+    {
+        var result = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var process = new VirtualProcess(Loop, "command")
+        {
+            Faulted = crash => Tell(() => result.TrySetResult(new CommandResult(CommandResult.Crashed, "", $"Unhandled exception. {crash}"))),
+        };
+        var network = Internet.Attach(OperatorAddress, process);
+        _running.Add(process);
+        try
+        {
+            _commands.Run(process, new VirtualTime(_clock, process), ConnectAsync, arguments, here, done => Tell(() => result.TrySetResult(done)));
+            await using var killing = kill.Register(() => result.TrySetResult(new CommandResult(CommandResult.Killed, "", "")));
+            return await result.Task;
+        }
+        finally
+        {
+            _running.Remove(process);
+            process.End();
+        }
+
+        async ValueTask<Stream> ConnectAsync(EndPoint server, CancellationToken cancellation) =>
+            (await network.ConnectAsync(server, default, cancellation)).OpenStream(ownsSocket: true);
+    }
+
+    public void SetCut(IMachine one, IMachine other, bool isCut) => Internet.SetCut(IpOf(one), IpOf(other), isCut);
+
+    public void ResetConnections(IMachine one, IMachine other) => Internet.ResetConnections(IpOf(one), IpOf(other));
+
+    public void SetDelay(IMachine one, IMachine other, TimeSpan delay) => Internet.SetDelay(IpOf(one), IpOf(other), delay);
+
+    public void SetCallFaults(double share) => Orleans.FaultRate = share;
+
+    /// <summary>Runs an action as an event of the world's own code.</summary>
+    public void Tell(Action action) => _clients.Schedule(TimeSpan.Zero, action);
+
+    /// <summary>Runs events until the work of a world is done; false if it takes more than so many.</summary>
+    public bool Run(Func<Task> work, long mostEvents)
+    {
+        Task? working = null;
+        Tell(() => working = work());
+        if (!Loop.RunUntil(() => working is { IsCompleted: true } || Loop.EventCount >= mostEvents, TimeSpan.MaxValue))
+        {
+            throw new InvalidOperationException("The world waits, and there is no event left.");
+        }
+
+        if (working is not { IsCompleted: true })
+        {
+            return false;
+        }
+
+        working.GetAwaiter().GetResult();
+        return true;
+    }
+
+    public void Dispose()
+    {
+        _clients.End();
+        _running.ForEach(static process => process.End());
+        _machines.ForEach(static machine => machine.Kill());
+        Loop.Dispose();
+    }
+
+    /// <summary>An address that is set aside for tests, and only ever virtual here.</summary>
+    private static IPAddress AddressOf(int number) => new([198, 18, (byte)(number >> 8), (byte)number]);
+
+    private static IPAddress IpOf(IMachine machine) => ((SimulatedMachine)machine).Ip;
+
+    private bool IsUnreachable(IPAddress from, IPAddress to) => Internet.IsCut(from, to) || Internet.IsSilent(from) || Internet.IsSilent(to);
+}

@@ -1,0 +1,67 @@
+using Bayou.Workloads;
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Worlds.Simulated;
+
+/// <summary>Outcome of one simulated world.</summary>
+/// <param name="Options">Its seed, and what was left out.</param>
+/// <param name="Story">Its lines and steps.</param>
+/// <param name="Findings">Known faults included.</param>
+/// <param name="Counts">How often things have happened.</param>
+/// <param name="Workloads">Names of those that took part.</param>
+internal sealed record WorldRun(
+    WorldOptions Options, Story Story, IReadOnlyList<Finding> Findings, IReadOnlyDictionary<string, long> Counts, IReadOnlyList<string> Workloads)
+{
+    /// <summary>Several times what the busiest sound world needs.</summary>
+    private const long MostEvents = 4_000_000;
+
+    public TimeSpan Storm { get; private init; }
+
+    public TimeSpan VirtualTime { get; private init; }
+
+    public long Events { get; private init; }
+
+    /// <summary>Hash over the story and the times of all bytes on the network. The same options and sources give the same one.</summary>
+    public ulong Hash { get; private init; }
+
+    public IEnumerable<Finding> NewFindings => Findings.Where(static finding => !KnownFaults.Has(finding));
+
+    /// <summary>Whether all workloads that the options ask for fit the seed's world.</summary>
+    public static bool Fits(WorldOptions options)
+    {
+        using var stage = new SimulatedStage(options.Seed);
+        return new World(stage, options).Workloads.Count >= options.Only.Count;
+    }
+
+    /// <param name="options">The world.</param>
+    /// <param name="listen">May set the listeners of the story before it begins.</param>
+    public static WorldRun Execute(WorldOptions options, Action<Story>? listen = null)
+    {
+        using var stage = new SimulatedStage(options.Seed);
+        var world = new World(stage, options);
+        listen?.Invoke(world.Story);
+        if (!stage.Run(world.RunAsync, MostEvents))
+        {
+            world.Ledger.Report("world: never comes to rest", $"It is stopped after {MostEvents} events.");
+        }
+
+        foreach (var line in world.Story.Lines.Where(static line => !line.Contains('\n', StringComparison.Ordinal)))
+        {
+            // Stacks are left out, since the compiler inlines more as a process gets older.
+            stage.Loop.Trace.Write(nameof(Story), $"{line}");
+        }
+
+        return new WorldRun(options, world.Story, world.Ledger.Findings, world.Ledger.Counts, [.. world.Workloads.Select(static one => one.Name)])
+        {
+            Storm = world.Storm,
+            VirtualTime = world.Now,
+            Events = stage.Loop.EventCount,
+            Hash = stage.Loop.Trace.Hash,
+        };
+    }
+
+    public bool Shows(string symptom) => Findings.Any(finding => finding.Symptom == symptom);
+
+    public override string ToString() =>
+        $"seed {Options.Seed}: {Events} events, {VirtualTime.TotalSeconds:F1} virtual seconds, {(NewFindings.Any() ? "FAILED" : "passed")}, hash {Hash:x16}";
+}
