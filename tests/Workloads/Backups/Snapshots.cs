@@ -16,17 +16,20 @@ public static class Snapshots
     {
         var (nats, world, inbox, begun) = (client.Nats, client.Nats.World, client.Nats.NewInbox(), client.Nats.World.Now);
         var (chunks, came) = (new List<NatsMessage>(), new TaskCompletionSource());
-        using var subscription = nats.Subscribe(inbox, chunk =>
-        {
-            chunks.Add(chunk);
-            came.TrySetResult();
-        });
         var answer = await client.CallAsync($"STREAM.SNAPSHOT.{stream}", new JsonObject
         {
             ["deliver_subject"] = inbox,
             ["no_consumers"] = !hasConsumers,
             ["chunk_size"] = transfer.ChunkBytes,
             ["window_size"] = transfer.WindowBytes,
+        });
+
+        // As the client libraries do, it subscribes once it has the answer.
+        await world.WaitAsync(transfer.Delay.TotalSeconds);
+        using var subscription = nats.Subscribe(inbox, chunk =>
+        {
+            chunks.Add(chunk);
+            came.TrySetResult();
         });
         for (var taken = 0; answer.IsSuccess && taken < transfer.GivesUpAfter; taken++)
         {

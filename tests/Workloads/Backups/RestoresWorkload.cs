@@ -1,0 +1,54 @@
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Backups;
+
+/// <summary>Operators who back up, delete, restore and create again one stream after the other, while its clients publish.</summary>
+public sealed class RestoresWorkload(World world) : Workload(world)
+{
+    private const int MostStreams = 4;
+
+    private readonly List<RestoredStream> _streams = [];
+    private Site _site = null!;
+    private Account _account = null!;
+    private bool _beganPlain;
+
+    public override double Share => 0.25;
+
+    public override Task SetUpAsync()
+    {
+        (_site, _account) = (Random.Pick(World.Sites), Random.Pick(World.Accounts));
+        _beganPlain = KeySettings.Of(_site.Servers[0]).Count == 0;
+        Tell($"works at {_site} in {_account}");
+        return Task.CompletedTask;
+    }
+
+    public override async Task RunAsync()
+    {
+        var (first, second, publisher) = (Client("operator"), Client("operator"), Client("publisher"));
+        var streamWithNewKey = Random.Chance(_beganPlain ? 0.4 : 0.2) ? Random.Next(1, 3) : 0;
+        while (_streams.Count < MostStreams && await PauseAsync(1))
+        {
+            var stream = new RestoredStream(this, _site, publisher, $"KEPT{_streams.Count + 1}", new Random(Random.Next())) { BeganPlain = _beganPlain };
+            _streams.Add(stream);
+            await stream.LiveAsync(first, second, changesKey: _streams.Count == streamWithNewKey);
+        }
+
+        JetStreamClient Client(string role) => ConnectJetStream(_site, _account.Owner, role);
+    }
+
+    public override Task SettleAsync() => AuditAsync(_site, backup: null);
+
+    public override Task CheckRestoredAsync(RestoredBackup backup) => backup.Original == _site ? AuditAsync(backup.Copy, backup) : Task.CompletedTask;
+
+    private async Task AuditAsync(Site site, RestoredBackup? backup)
+    {
+        var auditor = ConnectJetStream(site, _account.Owner, "auditor");
+        foreach (var stream in _streams)
+        {
+            await stream.AuditAsync(auditor, backup);
+        }
+
+        await auditor.Nats.CloseAsync();
+    }
+}

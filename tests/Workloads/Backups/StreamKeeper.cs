@@ -1,0 +1,100 @@
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Backups;
+
+/// <summary>An operator who backs up, deletes and restores one stream, in each of the ways that there are. The caller makes the steps.</summary>
+/// <param name="workload">Its workload.</param>
+/// <param name="site">The stream's site.</param>
+/// <param name="client">Its own connection to that site, in the stream's account.</param>
+/// <param name="past">The stream's name and past, which several operators may share.</param>
+public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient client, StreamPast past)
+{
+    private int _files;
+
+    public JetStreamClient Client => client;
+
+    private World World => workload.World;
+
+    private string QualifiedName => client.Nats.Login.Account.Qualify(past.Stream);
+
+    /// <summary>Tries once; null unless the backup is good.</summary>
+    public async Task<StreamBackup?> BackUpAsync(BackupWay way, Random random)
+    {
+        if (way == BackupWay.Snapshot)
+        {
+            var transfer = Transfer.Draw(random);
+            var snapshot = await client.SnapshotAsync(past.Stream, transfer, hasConsumers: random.Chance(0.85));
+            workload.Tell($"has {(snapshot is null ? "no snapshot" : $"a snapshot with {snapshot.State["messages"]} messages")} of {past.Stream}, {transfer}");
+            return snapshot is null ? null : new StreamBackup(snapshot, Saved: null);
+        }
+
+        var (place, keep) = way == BackupWay.File ? ($"{past.Stream}-{++_files}.backup", (int?)null) : ($"generations-of-{past.Stream}", 1000);
+        return await workload.BackUpAsync(random.Pick(site.Processes), place, keep, QualifiedName) is { } saved ? new StreamBackup(Snapshot: null, saved) : null;
+    }
+
+    /// <summary>Insists until the stream is gone.</summary>
+    public async Task DeleteAsync()
+    {
+        var (deletion, isInDoubt, answer) = (past.BeginDeletion(), false, new ApiAnswer(Message: null));
+        var isGone = await World.EventuallyAsync(async () =>
+        {
+            answer = await client.CallAsync($"STREAM.DELETE.{past.Stream}");
+            var isFinal = answer.IsSuccess || answer.Error == ApiAnswer.StreamNotFound;
+            isInDoubt |= !isFinal;
+            return isFinal;
+        });
+        if (!isGone)
+        {
+            throw new StuckException("request: STREAM.DELETE is never served", $"{client.Name} deletes {past.Stream}, and last gets {answer}");
+        }
+
+        deletion.EndedAt = isInDoubt ? TimeSpan.MaxValue : World.Now;
+        workload.Tell($"has deleted {past.Stream}{(isInDoubt ? ", with a request in doubt" : "")}: {answer}");
+    }
+
+    /// <summary>Tries once, and returns whether the stream is restored.</summary>
+    /// <param name="backup">The backup.</param>
+    /// <param name="random">Draws the manner, which may be to give up half way.</param>
+    /// <param name="storing">Called about when the server begins to store, unless the restore fails before.</param>
+    public async Task<bool> RestoreAsync(StreamBackup backup, Random random, Action? storing = null)
+    {
+        var restore = past.BeginRestore(backup);
+        if (backup.Snapshot is { } snapshot)
+        {
+            var answer = await client.RestoreAsync(snapshot, Transfer.Draw(random), storing);
+            workload.Tell($"uploads {backup} of {past.Stream}: {(answer.IsSuccess ? $"{answer["state"]?.ToJsonString()}" : $"{answer}")}");
+            restore.Messages = answer.IsSuccess ? (long)answer["state"]!["messages"]! : null;
+        }
+        else
+        {
+            storing?.Invoke();
+            restore.Messages = await workload.RestoreLiveAsync(
+                random.Pick(site.Processes), backup.Saved!, QualifiedName, killAfter: random.Chance(0.15) ? random.Seconds(0.005, 0.5) : null);
+        }
+
+        restore.EndedAt = World.Now;
+        return restore.Messages is not null;
+    }
+
+    /// <summary>Deletes the stream and restores it, again and again until that is reported done.</summary>
+    public async Task ReplaceAsync(StreamBackup backup, Random random)
+    {
+        var isRestored = await World.EventuallyAsync(async () =>
+        {
+            await DeleteAsync();
+            return await RestoreAsync(backup, random);
+        });
+        if (!isRestored)
+        {
+            throw new StuckException($"good {backup.Kind}: is never restored into a running site", $"{past.Stream} from {backup}");
+        }
+    }
+}
+
+public enum BackupWay
+{
+    Snapshot,
+    File,
+    Generation,
+}

@@ -1,0 +1,55 @@
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Workloads.Backups;
+
+/// <summary>The deletions and restores that operators have asked for under one name, and the messages that the stream of that name owes after them.</summary>
+public sealed class StreamPast(World world, string stream)
+{
+    private readonly List<Deletion> _deletions = [];
+    private readonly List<Restore> _restores = [];
+
+    public string Stream => stream;
+
+    /// <summary>Whether a restore has ended without being reported done.</summary>
+    public bool HasFailedRestore => _restores.Exists(static restore => restore is { EndedAt: not null, Messages: null });
+
+    /// <summary>Whether a deletion had been asked for by then.</summary>
+    public bool WasDeletedBy(TimeSpan time) => _deletions.Exists(deletion => deletion.BegunAt <= time);
+
+    /// <summary>The restore that was done when a reading began, and whose stream no deletion can have hit before that ended; null if there is none.</summary>
+    public Restore? StandingRestore(TimeSpan begun, TimeSpan ended) =>
+        _restores.FindLast(restore => restore.Messages is not null && restore.EndedAt <= begun && restore.BegunAt >= SafeFrom(ended));
+
+    /// <summary>Whether a reading between these times must find a message.</summary>
+    public bool Owes(Message message, TimeSpan begun, TimeSpan ended) =>
+        (message.AcknowledgedAt <= begun && message.SentAt >= SafeFrom(ended)) || message.AcknowledgedAt <= StandingRestore(begun, ended)?.Backup.BegunAt;
+
+    internal Deletion BeginDeletion()
+    {
+        _deletions.Add(new Deletion(world.Now));
+        return _deletions[^1];
+    }
+
+    internal Restore BeginRestore(StreamBackup backup)
+    {
+        _restores.Add(new Restore(backup, world.Now));
+        return _restores[^1];
+    }
+
+    private TimeSpan SafeFrom(TimeSpan ended) =>
+        _deletions.Where(deletion => deletion.BegunAt <= ended).Select(static deletion => deletion.EndedAt).DefaultIfEmpty().Max();
+
+    public sealed record Restore(StreamBackup Backup, TimeSpan BegunAt)
+    {
+        public TimeSpan? EndedAt { get; set; }
+
+        /// <summary>The count that it has reported; null unless it is done.</summary>
+        public long? Messages { get; set; }
+    }
+
+    internal sealed record Deletion(TimeSpan BegunAt)
+    {
+        /// <summary>Never, if a request had no final answer: that one may be carried out at any later time.</summary>
+        public TimeSpan EndedAt { get; set; } = TimeSpan.MaxValue;
+    }
+}
