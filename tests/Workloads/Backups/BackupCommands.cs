@@ -20,6 +20,11 @@ public static partial class BackupCommands
         var (world, path, begun) = (workload.World, workload.World.Stage.PathOf(place), workload.World.Now);
         List<string> line = keep is null ? ["backup", path] : ["backup", "--to", path, "--keep", $"{keep}"];
         line.AddRange(stream is null ? [] : ["--stream", stream]);
+        if (stream is null)
+        {
+            server.Site.BeginBackup();
+        }
+
         var result = await RunAsync(workload, [.. line, "--server", server.AdminUrl], killAfter);
         workload.Ledger.Count($"backups: {(result.IsDone ? "good" : result.ExitCode == CommandResult.Killed ? "killed" : "failed")}");
         var generation = keep is null ? null : GenerationName().Match(result.Output).Value;

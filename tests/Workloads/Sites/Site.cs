@@ -5,6 +5,9 @@ namespace Bayou.Workloads.Sites;
 /// <summary>One server, or one cluster with its gateway processes.</summary>
 public sealed class Site(string name, SiteRole role)
 {
+    /// <summary>Raised when a backup of all its streams is asked for. It lasts only moments, in which clients should be busy.</summary>
+    public event Action? BackupBegins;
+
     public string Name => name;
 
     public SiteRole Role => role;
@@ -53,6 +56,8 @@ public sealed class Site(string name, SiteRole role)
 
     /// <summary>Writes the settings as they are now to all its processes, and has the running ones read them.</summary>
     public void Reload() => Processes.ForEach(static server => server.Reload());
+
+    public void BeginBackup() => BackupBegins?.Invoke();
 
     public override string ToString() => name;
 }
