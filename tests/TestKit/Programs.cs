@@ -28,25 +28,30 @@ public static class Programs
     /// <summary>Runs a command; returns both of its outputs as one text.</summary>
     public static async Task<(int ExitCode, string Output)> TryAsync(IReadOnlyList<string> command, string? folder = null, TimeSpan? timeout = null)
     {
-        using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1))
+        using var limit = new CancellationTokenSource(timeout ?? 2 * Timeouts.Long);
+        var (exitCode, output, errors) = await CaptureAsync(new ProcessStartInfo(command[0], command.Skip(1)) { WorkingDirectory = folder ?? "" }, limit.Token);
+        return exitCode == ServerProcess.Killed && limit.IsCancellationRequested
+            ? throw new TimeoutException($"{string.Join(' ', command)} has not ended. It wrote:\n{output}{errors}")
+            : (exitCode, output + errors);
+    }
+
+    /// <summary>Runs a program until it ends, or <paramref name="kill"/> ends it and its children by SIGKILL. An input that is redirected is empty.</summary>
+    public static async Task<(int ExitCode, string Output, string Errors)> CaptureAsync(ProcessStartInfo start, CancellationToken kill)
+    {
+        start.RedirectStandardOutput = start.RedirectStandardError = true;
+        using var process = Process.Start(start)!;
+        if (start.RedirectStandardInput)
         {
-            WorkingDirectory = folder ?? "",
-            RedirectStandardError = true,
-            RedirectStandardOutput = true,
-            UseShellExecute = false,
-        })!;
-        var errors = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEndAsync();
-        try
-        {
-            await process.WaitForExitAsync().WaitAsync(timeout ?? 2 * Timeouts.Long);
-        }
-        catch (TimeoutException exception)
-        {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{string.Join(' ', command)} has not ended. It wrote:\n{await output}{await errors}", exception);
+            process.StandardInput.Close();
         }
 
-        return (process.ExitCode, await output + await errors);
+        var errors = process.StandardError.ReadToEndAsync(CancellationToken.None);
+        var output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
+        await using (kill.Register(() => process.Kill(entireProcessTree: true)))
+        {
+            await process.WaitForExitAsync(CancellationToken.None);
+        }
+
+        return (process.ExitCode, await output, await errors);
     }
 }

@@ -28,6 +28,9 @@ public sealed record ServerLaunch
     /// <summary>Whether its store uses no calls that only Linux has, as on other systems.</summary>
     public bool HasPortableDisk { get; init; }
 
+    /// <summary>Called with each line that the server writes.</summary>
+    public Action<string>? Logged { get; init; }
+
     /// <summary>The whole command line.</summary>
     public IEnumerable<string> CommandLine =>
         [.. HasPortableDisk ? ["env", "BAYOU_PORTABLE_DISK=1"] : (string[])[], .. Wrapper, Program, .. Settings, .. Flags];

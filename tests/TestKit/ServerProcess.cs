@@ -9,17 +9,11 @@ namespace Bayou.TestKit;
 public sealed partial class ServerProcess : IAsyncDisposable
 {
     /// <summary>Exit code of a process that a SIGKILL ended.</summary>
-    public const int Killed = 128 + SigKill;
+    public const int Killed = 128 + (int)ProcessSignal.Kill;
 
     /// <summary>Exit code of a process that aborted.</summary>
     public const int Aborted = 134;
 
-    private const int SigHup = 1;
-    private const int SigKill = 9;
-    private const int SigTerm = 15;
-    private const int SigContinue = 18;
-    private const int SigInt = 2;
-    private const int SigStop = 19;
     private const string StreamingReady = "STREAM: Streaming Server is ready";
     private const string Listening = "] Server is ready";
     private const string ListeningAsJson = "\"Server is ready\"";
@@ -140,19 +134,26 @@ public sealed partial class ServerProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
+    /// <summary>The same without a limit of time.</summary>
+    public async Task<int> EndedAsync()
+    {
+        await _process.WaitForExitAsync();
+        return await ExitAsync();
+    }
+
     /// <summary>SIGKILL, as a power cut for the process alone.</summary>
-    public Task<int> KillAsync() => SignalAsync(SigKill);
+    public Task<int> KillAsync() => SignalAsync(ProcessSignal.Kill);
 
     /// <summary>SIGTERM: an orderly stop.</summary>
-    public Task<int> StopAsync() => SignalAsync(SigTerm);
+    public Task<int> StopAsync() => SignalAsync(ProcessSignal.Terminate);
 
     /// <summary>SIGINT, as Ctrl+C sends it.</summary>
-    public Task<int> InterruptAsync() => SignalAsync(SigInt);
+    public Task<int> InterruptAsync() => SignalAsync(ProcessSignal.Interrupt);
 
     /// <summary>SIGSTOP: the process stands still until <see cref="Thaw"/>, and no client is told.</summary>
     public void Freeze()
     {
-        Send(SigStop);
+        Send(ProcessSignal.Stop);
 
         // Each thread runs until it notices the signal.
         if (!SpinWait.SpinUntil(IsFrozen, Timeouts.Long))
@@ -162,13 +163,31 @@ public sealed partial class ServerProcess : IAsyncDisposable
     }
 
     /// <summary>The same without waiting until every thread stands.</summary>
-    public void BeginToFreeze() => Send(SigStop);
+    public void BeginToFreeze() => Send(ProcessSignal.Stop);
 
     /// <summary>SIGCONT: the process continues.</summary>
-    public void Thaw() => Send(SigContinue);
+    public void Thaw() => Send(ProcessSignal.Continue);
 
     /// <summary>SIGHUP: the configuration is read again.</summary>
-    public void Reload() => Send(SigHup);
+    public void Reload() => Send(ProcessSignal.HangUp);
+
+    /// <summary>Signals the process that was started, also before it has logged anything; false if it has ended.</summary>
+    public bool TrySend(ProcessSignal signal) => IsRunning && SendSignal(_process.Id, signal) == 0;
+
+    /// <summary>Whether the process that was started has a handler for a signal by now.</summary>
+    public bool Handles(ProcessSignal signal)
+    {
+        const string Field = "SigCgt:";
+        try
+        {
+            var caught = File.ReadLines($"/proc/{_process.Id}/status").First(static line => line.StartsWith(Field, StringComparison.Ordinal));
+            return (ulong.Parse(caught.AsSpan(Field.Length), NumberStyles.HexNumber, CultureInfo.InvariantCulture) & (1UL << ((int)signal - 1))) != 0;
+        }
+        catch (IOException)
+        {
+            return false; // It has ended.
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -189,7 +208,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
         return awaited.Task.WaitAsync(Timeouts.Long);
     }
 
-    private Task<int> SignalAsync(int signal)
+    private Task<int> SignalAsync(ProcessSignal signal)
     {
         if (Volatile.Read(ref _processId) == 0)
         {
@@ -206,7 +225,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
     private bool IsFrozen() => Directory.EnumerateDirectories($"/proc/{ProcessId}/task").All(static thread =>
         File.ReadAllText(Path.Combine(thread, "stat")) is var state && state[state.LastIndexOf(')') + 2] == 'T');
 
-    private void Send(int signal)
+    private void Send(ProcessSignal signal)
     {
         var processId = Volatile.Read(ref _processId);
         if (processId == 0 || SendSignal(processId, signal) != 0)
@@ -220,6 +239,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
         while (await output.ReadLineAsync() is { } line)
         {
             Record(line);
+            Launch.Logged?.Invoke(line);
             if (_processId == 0 && LogLine().Match(line) is { Success: true } match)
             {
                 Volatile.Write(ref _processId, int.Parse(match.Groups["id"].Value, CultureInfo.InvariantCulture));
@@ -252,5 +272,5 @@ public sealed partial class ServerProcess : IAsyncDisposable
     private static partial Regex LogLine();
 
     [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int processId, int signal);
+    private static partial int SendSignal(int processId, ProcessSignal signal);
 }

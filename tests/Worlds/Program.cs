@@ -6,7 +6,7 @@ if (args is [RunVerb.Name or ReplayVerb.Name or ShrinkVerb.Name, ..])
 {
     FixedRuntime.Enter();
 }
-else if (args is not ["--help" or "-h"])
+else if (args is not ["--help" or "-h"] and not [ProcessesVerb.Name, ..])
 {
     return await Xunit.Runner.InProc.SystemConsole.ConsoleRunner.Run(args);
 }
@@ -16,5 +16,6 @@ var root = new RootCommand("Runs whole servers with clients, an operator and fau
     RunVerb.Create(),
     ReplayVerb.Create(),
     ShrinkVerb.Create(),
+    ProcessesVerb.Create(),
 };
 return root.Parse(args).Invoke();

@@ -1,0 +1,54 @@
+using Bayou.TestKit;
+using Bayou.Workloads;
+using Bayou.Workloads.Faults;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Streams;
+using Bayou.Worlds.Processes;
+using Xunit;
+
+namespace Bayou.Worlds.Tests.Processes;
+
+/// <summary>The workloads and the ledger of the simulation, with Orleans, sockets and files as they are.</summary>
+[Collection(nameof(ProcessStage))]
+public sealed class ProcessWorldTests(ITestOutputHelper output)
+{
+    private const int LongWorlds = 8;
+
+    public static TheoryData<int> Offsets => [.. Enumerable.Range(0, LongWorlds)];
+
+    [Theory]
+    [Trait("Stage", "extended")]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Short_world_keeps_its_promises(int servers)
+    {
+        var world = await CheckAsync(new WorldOptions(await FirstSeedAsync(servers)) { Storm = TimeSpan.FromSeconds(20) });
+
+        Assert.Contains(world.Ledger.Counts.Keys, static happening => happening.StartsWith("arrivals: ", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [Trait("Stage", "long")]
+    [MemberData(nameof(Offsets))]
+    public Task World_of_a_fresh_seed_keeps_its_promises(int offset) =>
+        CheckAsync(new WorldOptions(TestSeed.Value + offset) { Storm = TimeSpan.FromSeconds(60) });
+
+    /// <summary>A seed that is written down would draw another world, of up to eight processes, after each change of the layout.</summary>
+    private static async Task<int> FirstSeedAsync(int servers)
+    {
+        await using var stage = new ProcessStage();
+        return await stage.RunAsync(_ => Task.FromResult(Enumerable.Range(1, 200).First(seed =>
+            new World(stage, new WorldOptions(seed)) is { Sites: [var site], Workloads: var workloads } && site.Processes.Count == servers
+            && workloads.OfType<EventLogWorkload>().Any() && workloads.OfType<NemesisWorkload>().Any())));
+    }
+
+    private async Task<World> CheckAsync(WorldOptions options)
+    {
+        var world = await ProcessWorld.RunAsync(options, story => story.Told = output.WriteLine);
+
+        var findings = world.Ledger.Findings.Where(static finding => !KnownFaults.Has(finding)).ToList();
+        var again = $"dotnet run --project tests/Worlds -c Release -- processes --seed {options.Seed} --storm {options.Storm?.TotalSeconds}";
+        Assert.True(findings.Count == 0, $"{again}\n{string.Join('\n', findings.Select(static finding => $"{finding.Symptom}\n{finding.Details}"))}");
+        return world;
+    }
+}
