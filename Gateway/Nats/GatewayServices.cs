@@ -3,6 +3,7 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
@@ -59,6 +60,7 @@ public static class GatewayServices
         services.TryAddSingleton(CreateLoginServices);
         services.TryAddSingleton<ClientServices>();
         services.TryAddSingleton<PeerServices>();
+        services.TryAddSingleton<PeerConnector>();
         services.TryAddSingleton<ClientConnectionHandler>();
         services.TryAddSingleton(static provider => new InProcessClients(provider.GetRequiredService<ClientConnectionHandler>()));
         services.TryAddSingleton(static provider => new ClientDrain(
@@ -142,8 +144,6 @@ public static class GatewayServices
         services.TryAddSingleton<RouteAuthenticator>();
         services.TryAddSingleton<RouteConnectionFactory>();
         services.TryAddSingleton<RouteConnectionHandler>();
-        services.TryAddSingleton<RouteConnector.HostLookup>(static provider => provider.GetRequiredService<INetwork>().ResolveAsync);
-        services.TryAddSingleton<RouteConnector>();
         services.TryAddSingleton<RouteDialer>();
         services.AddHostedService<RouteServer>();
     }
@@ -178,9 +178,7 @@ public static class GatewayServices
         services.TryAddSingleton(provider => new UplinkClient(
             options,
             provider.GetRequiredService<Uplink>(),
-            new UplinkConnector(
-                options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<INetwork>(),
-                provider.GetRequiredService<TimeProvider>()),
+            new UplinkConnector(options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<PeerConnector>()),
             provider.GetRequiredService<PeerServices>()));
         services.AddHostedService(static provider => provider.GetRequiredService<UplinkClient>());
     }

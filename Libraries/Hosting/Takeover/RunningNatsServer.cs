@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Import.JetStream;
+using Bayou.Records.Network;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -30,10 +31,9 @@ internal static class RunningNatsServer
     /// <exception cref="SourceException">The port is taken.</exception>
     public static void RequireFreePort(GatewayOptions options)
     {
-        using var socket = new Socket(options.Host.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.Bind(new IPEndPoint(options.Host, Math.Max(0, options.Port)));
+            SystemNetwork.Instance.Reserve(new IPEndPoint(options.Host, Math.Max(0, options.Port))).Dispose();
         }
         catch (SocketException exception)
         {

@@ -1,25 +1,20 @@
 using System.Net;
-using System.Net.Sockets;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
-using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
-using Bayou.Records;
-using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
 /// <summary>Keeps one connection to one remote: dials its servers in turn, logs in, and begins again when the connection has ended.</summary>
-internal sealed partial class LeafDialer(LeafRemote remote, LeafServices services, INetwork network, ReceiveBufferPool pool)
+internal sealed partial class LeafDialer(LeafRemote remote, LeafServices services, PeerConnector connector)
 {
     /// <summary>Discovered servers that are remembered, beside the configured ones.</summary>
     private const int MaxDiscovered = 64;
-
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Pause after an error that only another configuration ends, as in nats-server.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(30);
@@ -30,6 +25,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : [.. remote.Urls.Shuffle()];
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
     private volatile LeafUrl[] _discovered = [];
+    private int _next;
 
     public LeafRemote Remote => remote;
 
@@ -39,46 +35,45 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     private PeerServices Peers => services.Peers;
 
     /// <summary>Runs until <paramref name="stopping"/> is cancelled.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task RunAsync(CancellationToken stopping)
     {
-        var (longest, next) = (Peers.Options.Leaves.ReconnectInterval, 0);
-        var backoff = new Backoff(FirstPause, longest, Chance.Random);
-        while (!stopping.IsCancellationRequested)
-        {
-            LeafUrl[] urls = [.. _configured, .. _discovered];
-            var (url, begun) = (urls[next %= urls.Length], Peers.Time.GetTimestamp());
-            try
-            {
-                Problem = await ServeAsync(url, stopping);
-                if (Peers.Time.GetElapsedTime(begun) > longest)
-                {
-                    backoff.Reset();
-                }
-            }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException or OperationCanceledException)
-            {
-                Report(url, e is OperationCanceledException ? "no answer in time" : e.Message);
-            }
-            catch (Exception e)
-            {
-                // Whatever has failed, a site that nothing dials for any more is cut off until it is restarted.
-                LogFault(Peers.Logger, url, e);
-            }
-
-            next++;
-            var isLasting = Array.Exists(LastingErrors, error => Problem?.Contains(error, StringComparison.Ordinal) is true);
-            var pause = isLasting ? LongPause : TimerRange.Fit(backoff.Next());
-            await Task.Delay(pause, Peers.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        var longest = Peers.Options.Leaves.ReconnectInterval;
+        return Redial.RunAsync(() => AttemptAsync(longest, stopping), longest, Peers.Time, stopping);
     }
 
     /// <summary>Finds the remote's account; null if the server has no such account, or no longer.</summary>
     public Account? FindAccount() => Peers.Accounts.Find(remote.Account) is { } account
         && (account.Options is not null || account == Peers.Accounts.Global || account == Peers.Accounts.System) ? account : null;
+
+    /// <summary>Tries the next server.</summary>
+    private async Task<NextDial> AttemptAsync(TimeSpan longestPause, CancellationToken stopping)
+    {
+        stopping.ThrowIfCancellationRequested();
+        LeafUrl[] urls = [.. _configured, .. _discovered];
+        var (url, begun, hasLasted) = (urls[_next %= urls.Length], Peers.Time.GetTimestamp(), false);
+        try
+        {
+            Problem = await ServeAsync(url, stopping);
+            hasLasted = Peers.Time.GetElapsedTime(begun) > longestPause;
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            return NextDial.Never;
+        }
+        catch (Exception e) when ((e is UnauthorizedAccessException ? e.Message : PeerConnector.ReasonOf(e)) is { } reason)
+        {
+            Report(url, reason);
+        }
+        catch (Exception e)
+        {
+            // Whatever has failed, a site that nothing dials for any more is cut off until it is restarted.
+            LogFault(Peers.Logger, url, e);
+        }
+
+        _next++;
+        var isLasting = Array.Exists(LastingErrors, error => Problem?.Contains(error, StringComparison.Ordinal) is true);
+        return new NextDial(ResetsBackoff: hasLasted, isLasting ? LongPause : null);
+    }
 
     /// <summary>Connects, and serves the connection until it ends. Returns why it has ended.</summary>
     private async Task<string> ServeAsync(LeafUrl url, CancellationToken stopping)
@@ -89,8 +84,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         }
 
         var account = FindAccount() ?? throw new IOException($"this server does not know the account {remote.Account}");
-        var connector = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, network, pool, Peers.Time);
-        await using var line = await connector.ConnectAsync(url, TlsNameOf(url), stopping);
+        var lines = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, connector, Peers.Time);
+        await using var line = await lines.ConnectAsync(url, TlsNameOf(url), stopping);
         await using var handshake = new LeafHandshake(line.Transport, Peers.Time);
         var (greeting, welcome) = await LogInAsync(line, handshake, url, account, stopping);
         var terms = TermsOf(account, greeting, welcome);

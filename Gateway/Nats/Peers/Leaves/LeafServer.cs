@@ -1,9 +1,9 @@
 using System.Net;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
-using Bayou.Records.Network;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -11,8 +11,7 @@ namespace Bayou.Gateway.Peers.Leaves;
 
 /// <summary>Keeps the configured remotes connected, and advertises the port for leaves, from the moment when the server listens until it stops.</summary>
 internal sealed partial class LeafServer(
-    LeafServices services, GatewayListeners listeners, INetwork network, ReceiveBufferPool pool, RouteMesh? mesh = null, ClientGate? gate = null)
-    : BackgroundService
+    LeafServices services, GatewayListeners listeners, PeerConnector connector, RouteMesh? mesh = null, ClientGate? gate = null) : BackgroundService
 {
     private readonly Lock _gate = new();
     private readonly List<Dial> _dials = [];
@@ -130,7 +129,7 @@ internal sealed partial class LeafServer(
 
             // A changed remote waits for its old connection, or messages would arrive by both.
             var ended = Task.WhenAll(_dials.Where(static dial => dial.IsDropped).Select(static dial => dial.Running));
-            _dials.AddRange(wanted.Select(remote => new Dial(new LeafDialer(remote, services, network, pool), ended)));
+            _dials.AddRange(wanted.Select(remote => new Dial(new LeafDialer(remote, services, connector), ended)));
         }
     }
 

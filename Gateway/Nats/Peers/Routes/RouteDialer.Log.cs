@@ -1,3 +1,4 @@
+using System.Net;
 using Bayou.Gateway.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -5,6 +6,9 @@ namespace Bayou.Gateway.Peers.Routes;
 
 internal sealed partial class RouteDialer
 {
+    [LoggerMessage(1221, LogLevel.Debug, "Trying to connect to route on {Address} ({IpAddress})")]
+    private static partial void LogDialing(ILogger logger, string address, IPAddress ipAddress);
+
     [LoggerMessage(1222, LogLevel.Error, "Error trying to connect to route {Url} (attempt {Attempt}): {Reason}")]
     private static partial void LogConnectFailed(ILogger logger, RouteUrl url, int attempt, string reason);
 

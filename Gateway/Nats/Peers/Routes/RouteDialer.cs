@@ -1,4 +1,6 @@
 using System.Net;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
@@ -12,9 +14,10 @@ namespace Bayou.Gateway.Peers.Routes;
 /// <see cref="ClusterOptions.ConnectRetries"/> allows. A host name may resolve to many servers, including this one; all its addresses are tried.
 /// </summary>
 internal sealed partial class RouteDialer(
-    RouteMesh mesh, RouteConnector connector, RouteConnectionFactory factory, ServerIdentity identity, TimeProvider time, ILogger<RouteMesh> logger)
+    RouteMesh mesh, PeerConnector connector, RouteConnectionFactory factory, ReloadableSettings settings, ServerIdentity identity, TimeProvider time,
+    ILogger<RouteMesh> logger)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly DialKind Kind = new("route", TimeSpan.FromSeconds(1), IsPaced: false);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
     /// <summary>Pause between attempts to find other servers behind a name that has led to this server itself, while this server has no routes.</summary>
@@ -129,13 +132,10 @@ internal sealed partial class RouteDialer(
         {
             do
             {
-                await KeepAsync(dial, stopping);
+                dial.Failures = 0;
+                await Redial.RunAsync(() => AttemptAsync(dial, stopping), LongestPause, time, stopping);
             }
-            while (!TryEnd(dial));
-        }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-        {
-            // The server stops, or its configuration no longer names the other one.
+            while (!stopping.IsCancellationRequested && !TryEnd(dial));
         }
         catch (Exception e)
         {
@@ -143,54 +143,42 @@ internal sealed partial class RouteDialer(
         }
     }
 
-    private async Task KeepAsync(Dial dial, CancellationToken stopping)
+    private async Task<NextDial> AttemptAsync(Dial dial, CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, LongestPause, Chance.Random);
-        var failures = 0;
-        while (dial.IsConfigured || failures <= mesh.Options.ConnectRetries)
+        if (!dial.IsConfigured && dial.Failures > mesh.Options.ConnectRetries)
         {
-            if (await TryConnectAsync(dial, failures + 1, stopping) is not { } transport)
-            {
-                failures++;
-            }
-            else
-            {
-                var start = time.GetTimestamp();
-                var route = await RunRouteAsync(transport, dial, stopping);
-                if (route.Remote?.ServerId == identity.Id)
-                {
-                    if (!dial.IsName)
-                    {
-                        return;
-                    }
-
-                    await PassOverAsync(dial, transport.RemoteEndPoint, stopping);
-                    continue;
-                }
-
-                var isDuplicate = route.ClosedReason == ClosedReason.DuplicateRoute;
-                if (isDuplicate)
-                {
-                    await mesh.WhenLostAsync(route.Remote!.ServerId).WaitAsync(stopping);
-                }
-
-                // A server that answered exists, so keep dialing it; but back off if it closed the route soon.
-                failures = route.Remote is null ? failures + 1 : 0;
-                if (isDuplicate || time.GetElapsedTime(start) > LongestPause)
-                {
-                    backoff.Reset();
-                }
-            }
-
-            await Task.Delay(backoff.Next(), time, stopping);
+            return NextDial.Never;
         }
+
+        if (await TryConnectAsync(dial, dial.Failures + 1, stopping) is not { } transport)
+        {
+            dial.Failures++;
+            return NextDial.AfterBackoff;
+        }
+
+        var start = time.GetTimestamp();
+        var route = await RunRouteAsync(transport, dial, stopping);
+        if (route.Remote?.ServerId == identity.Id)
+        {
+            return dial.IsName ? await PassOverAsync(dial, transport.RemoteEndPoint, stopping) : NextDial.Never;
+        }
+
+        var isDuplicate = route.ClosedReason == ClosedReason.DuplicateRoute;
+        if (isDuplicate)
+        {
+            await mesh.WhenLostAsync(route.Remote!.ServerId).WaitAsync(stopping);
+        }
+
+        // A server that answered exists, so keep dialing it; but back off if it closed the route soon.
+        dial.Failures = route.Remote is null ? dial.Failures + 1 : 0;
+        return new NextDial(ResetsBackoff: isDuplicate || time.GetElapsedTime(start) > LongestPause);
     }
 
     /// <summary>
     /// Makes the next attempt use another address of a name that has led to this server itself. If the address is not one of this machine's, a load balancer
     /// hands out connections to the servers in turn, and the next connection may lead elsewhere.
     /// </summary>
-    private async Task PassOverAsync(Dial dial, IPEndPoint? own, CancellationToken stopping)
+    private async Task<NextDial> PassOverAsync(Dial dial, IPEndPoint? own, CancellationToken stopping)
     {
         if (own is not null && connector.IsOfThisMachine(own.Address))
         {
@@ -200,6 +188,8 @@ internal sealed partial class RouteDialer(
         {
             await LookAgainAsync(stopping);
         }
+
+        return NextDial.AtOnce;
     }
 
     /// <summary>
@@ -231,7 +221,10 @@ internal sealed partial class RouteDialer(
     {
         try
         {
-            var transport = await connector.ConnectAsync(dial.Url, dial.Address ?? await ChooseAsync(dial, stopping), stopping);
+            var (url, address) = (dial.Url, dial.Address ?? await ChooseAsync(dial, stopping));
+            LogDialing(logger, url.Address, address);
+            var tls = settings.Now is { CallsWithTls: true } now ? now.RouteTls : null;
+            var transport = await connector.ConnectAsync(Kind, new IPEndPoint(address, url.Port), tls, url.Host, stopping);
             mesh.OnDialed(dial.Url, failure: null);
             return transport;
         }
@@ -311,6 +304,9 @@ internal sealed partial class RouteDialer(
 
         /// <summary>Whether the server was discovered again since the last check. Guarded by the dialer's lock.</summary>
         public bool IsWanted { get; set; }
+
+        /// <summary>Attempts in a row that no server has answered.</summary>
+        public int Failures { get; set; }
 
         public Task Running { get; set; } = Task.CompletedTask;
     }

@@ -1,12 +1,9 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
-using Bayou.Records;
-using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
@@ -15,51 +12,45 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// Keeps one line to one cluster: dials its servers in random order, so that the lines of many servers are spread over them, and begins again when the line
 /// has ended.
 /// </summary>
-internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, INetwork network, PeerSockets sockets)
+internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, PeerConnector connector)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly DialKind Kind = new("gateway", TimeSpan.FromSeconds(2), IsPaced: true);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
     /// <summary>The longest pause with <see cref="SuperClusterOptions.BacksOff"/>, as in nats-server.</summary>
     private static readonly TimeSpan LongestBackoff = TimeSpan.FromSeconds(30);
 
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+    private int _failures;
+    private RouteUrl? _last;
 
     private PeerServices Peers => services.Peers;
 
     private SuperClusterOptions Options => settings.Options.SuperCluster;
 
     /// <summary>Runs until <paramref name="stopping"/> is cancelled, or a discovered cluster is given up.</summary>
-    public async Task RunAsync(CancellationToken stopping)
+    public Task RunAsync(CancellationToken stopping) =>
+        Redial.RunAsync(() => AttemptAsync(stopping), Options.BacksOff ? LongestBackoff : LongestPause, Peers.Time, stopping);
+
+    /// <summary>Tries the servers of the cluster, up to the first that accepts the line.</summary>
+    private async Task<NextDial> AttemptAsync(CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, Options.BacksOff ? LongestBackoff : LongestPause, Chance.Random);
-        var (failures, last) = (0, (RouteUrl?)null);
-        while (!stopping.IsCancellationRequested)
+        stopping.ThrowIfCancellationRequested();
+        var hasLasted = false;
+        _failures++;
+
+        // The server whose line has just ended may be silent, and would delay the others.
+        foreach (var url in services.Mesh.UrlsOf(cluster).Shuffle().OrderBy(url => url == _last).ToList())
         {
-            failures++;
-            // The server whose line has just ended may be silent, and would delay the others.
-            foreach (var url in services.Mesh.UrlsOf(cluster).Shuffle().OrderBy(url => url == last).ToList())
+            var begun = Peers.Time.GetTimestamp();
+            if (!stopping.IsCancellationRequested && await TryServeAsync(url, stopping))
             {
-                var begun = Peers.Time.GetTimestamp();
-                if (!stopping.IsCancellationRequested && await TryServeAsync(url, stopping))
-                {
-                    (failures, last) = (0, url);
-                    if (Peers.Time.GetElapsedTime(begun) > LongestPause)
-                    {
-                        backoff.Reset();
-                    }
-
-                    break;
-                }
+                (_failures, _last, hasLasted) = (0, url, Peers.Time.GetElapsedTime(begun) > LongestPause);
+                break;
             }
-
-            if (failures > Options.ConnectRetries && services.Mesh.TryForget(cluster))
-            {
-                return;
-            }
-
-            await Task.Delay(backoff.Next(), Peers.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        return _failures > Options.ConnectRetries && services.Mesh.TryForget(cluster) ? NextDial.Never : new NextDial(ResetsBackoff: hasLasted);
     }
 
     /// <summary>Connects, and serves the line until it ends. False if the server has not accepted it.</summary>
@@ -68,7 +59,8 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
         try
         {
             var tls = settings.Now.FindClusterTls(cluster.Name);
-            await using var transport = await sockets.ConnectAsync(await ResolveAsync(url, stopping), tls, cluster.TlsNameOf(url), stopping);
+            var server = await connector.PickAsync(url.Host, url.Port, stopping);
+            await using var transport = await connector.ConnectAsync(Kind, server, tls, cluster.TlsNameOf(url), stopping);
             var info = await LogInAsync(new PeerHandshake(transport), url, isEncrypted: tls is not null, stopping);
             services.Mesh.OnDescribed(cluster, info);
             using var session = new ClusterSession(transport, info, services, cluster, login: null);
@@ -83,9 +75,9 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
 
             Report(url, reason, stopping);
         }
-        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        catch (Exception e) when (PeerConnector.ReasonOf(e) is { } reason)
         {
-            Report(url, e is OperationCanceledException ? "no answer in time" : e.Message, stopping);
+            Report(url, reason, stopping);
         }
         catch (Exception e)
         {
@@ -95,12 +87,6 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
 
         return false;
     }
-
-    /// <summary>One address at a time, another for each attempt: one that is silent would use up the time of all.</summary>
-    private async Task<IPEndPoint> ResolveAsync(RouteUrl url, CancellationToken stopping) =>
-        (IPAddress.TryParse(url.Host, out var given) ? [given] : await network.ResolveAsync(url.Host, stopping)) is [_, ..] addresses
-            ? new IPEndPoint(addresses[Chance.Random.Next(addresses.Length)], url.Port)
-            : throw new IOException("the host has no address");
 
     /// <summary>Checks the other server's greeting, and sends the login. Nothing confirms that but the first PONG.</summary>
     private async Task<ClusterInfo> LogInAsync(PeerHandshake handshake, RouteUrl url, bool isEncrypted, CancellationToken stopping)

@@ -1,8 +1,8 @@
 using System.Net;
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
-using Bayou.Records.Network;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -10,17 +10,14 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 
 /// <summary>Keeps the other clusters dialed, from the moment when the server listens until it stops.</summary>
 internal sealed partial class SuperClusterServer(
-    ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, INetwork network, ReceiveBufferPool pool, LocalInterest interest)
-    : BackgroundService
+    ClusterServices services, ReloadableSettings settings, GatewayListeners listeners, PeerConnector connector, LocalInterest interest) : BackgroundService
 {
     private const int TicksPerGossip = 10;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
     private readonly List<Task> _dials = [];
-    private readonly PeerSockets _sockets = new("gateway", DialTimeout, network, pool, services.Peers.Time) { ArePaced = true };
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -68,7 +65,7 @@ internal sealed partial class SuperClusterServer(
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var dialing = new ClusterDialer(cluster, services, settings, network, _sockets).RunAsync(end.Token);
+        var dialing = new ClusterDialer(cluster, services, settings, connector).RunAsync(end.Token);
         await Task.WhenAny(dialing, cluster.Dropped.Task);
         await end.CancelAsync();
         await dialing;

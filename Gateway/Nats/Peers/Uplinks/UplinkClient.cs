@@ -1,8 +1,8 @@
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
-using Bayou.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -14,7 +14,6 @@ namespace Bayou.Gateway.Peers.Uplinks;
 /// </summary>
 public sealed partial class UplinkClient : IHostedService, IDisposable
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
     /// <summary>How often to look whether it is this server's turn to answer clients.</summary>
@@ -89,11 +88,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        _stopping.Dispose();
-        _connector.Dispose();
-    }
+    public void Dispose() => _stopping.Dispose();
 
     private async Task WatchTurnAsync(CancellationToken stopping)
     {
@@ -143,25 +138,25 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         }
     }
 
-    private async Task KeepAsync(UplinkLink link, CancellationToken stopping)
+    private Task KeepAsync(UplinkLink first, CancellationToken stopping)
     {
-        var backoff = new Backoff(FirstPause, LongestPause, Chance.Random);
-        while (true)
+        var (ready, lost, hasReported) = ((UplinkLink?)first, first.Url, false);
+        return Redial.RunAsync(AttemptAsync, LongestPause, _services.Time, stopping);
+
+        async Task<NextDial> AttemptAsync()
         {
+            if ((ready ?? await ConnectAgainAsync(lost, hasReported, stopping)) is not { } link)
+            {
+                hasReported = true;
+                return NextDial.AfterBackoff;
+            }
+
+            (ready, lost, hasReported) = (null, link.Url, false);
             var start = _services.Time.GetTimestamp();
             await ServeAsync(link, stopping);
 
             // Back off after a short-lived connection instead of reconnecting at once.
-            if (_services.Time.GetElapsedTime(start) > LongestPause)
-            {
-                backoff.Reset();
-            }
-            else
-            {
-                await Task.Delay(backoff.Next(), _services.Time, stopping);
-            }
-
-            link = await ConnectAgainAsync(link.Url, backoff, stopping);
+            return _services.Time.GetElapsedTime(start) > LongestPause ? NextDial.AtOnce with { ResetsBackoff = true } : NextDial.AfterBackoff;
         }
     }
 
@@ -199,33 +194,26 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         _learned = [.. named.Distinct().Take(MaxLearned)];
     }
 
-    /// <summary>Tries each server in turn, ending with the one just lost, and repeats with growing pauses until one connects.</summary>
-    private async Task<UplinkLink> ConnectAgainAsync(RouteUrl lost, Backoff backoff, CancellationToken stopping)
+    /// <summary>Tries each server in turn, ending with the one just lost; null if none connects.</summary>
+    private async Task<UplinkLink?> ConnectAgainAsync(RouteUrl lost, bool hasReported, CancellationToken stopping)
     {
-        RouteUrl[] urls = [.. _options.Urls.Concat(_learned).Where(url => url.Address != lost.Address), lost];
-        for (var attempt = 0; ; attempt++)
+        foreach (var url in _options.Urls.Concat(_learned).Where(url => url.Address != lost.Address).Append(lost))
         {
             try
             {
-                return await _connector.ConnectAsync(urls[attempt % urls.Length], stopping);
+                return await _connector.ConnectAsync(url, stopping);
+            }
+            catch (IOException e) when (hasReported)
+            {
+                LogFailedAgain(_services.Logger, e.Message);
             }
             catch (IOException e)
             {
-                if (attempt < urls.Length)
-                {
-                    LogFailed(_services.Logger, e.Message);
-                }
-                else
-                {
-                    LogFailedAgain(_services.Logger, e.Message);
-                }
-            }
-
-            if ((attempt + 1) % urls.Length == 0)
-            {
-                await Task.Delay(backoff.Next(), _services.Time, stopping);
+                LogFailed(_services.Logger, e.Message);
             }
         }
+
+        return null;
     }
 
     [LoggerMessage(1405, LogLevel.Error, "{Reason}")]

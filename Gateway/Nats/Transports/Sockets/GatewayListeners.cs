@@ -16,8 +16,8 @@ internal sealed class GatewayListeners(
     RefusalCounts refusals, INetwork network, ClientGate? gate = null, IRoutePort? routePort = null)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
-    /// <summary>Kestrel's own transport serves the system's sockets. Any other network brings its own.</summary>
-    private readonly IConnectionListenerFactory _transport = network is SystemNetwork ? sockets : (IConnectionListenerFactory)network;
+    /// <summary>Kestrel's own transport serves the system's sockets. A simulated network brings its own.</summary>
+    private readonly IConnectionListenerFactory _transport = network as IConnectionListenerFactory ?? sockets;
 
     private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _webSocket = NewSource();

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Settings;
 using Xunit;
 

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Bayou.Gateway;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Network;
 using Bayou.TestKit;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -109,13 +110,13 @@ public sealed class RouteDialerTests
         }
     }
 
-    private async Task<WebApplication> StartAsync(IPAddress address, RouteConnector.HostLookup? lookup)
+    private async Task<WebApplication> StartAsync(IPAddress address, Func<string, CancellationToken, Task<IPAddress[]>>? lookup)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         if (lookup is not null)
         {
-            builder.Services.AddSingleton(lookup);
+            builder.Services.AddSingleton<INetwork>(new NamedNetwork(lookup));
         }
 
         builder.Services.AddGateway(new GatewayOptions

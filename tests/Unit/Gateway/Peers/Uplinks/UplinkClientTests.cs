@@ -3,9 +3,11 @@ using System.Net.Sockets;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Records.Network;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -19,6 +21,7 @@ public sealed class UplinkClientTests : IDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly FakeTimeProvider _time = new();
+    private readonly ReceiveBufferPool _pool = new();
     private readonly TcpListener _first = new(IPAddress.Loopback, 0);
     private readonly TcpListener _second = new(IPAddress.Loopback, 0);
 
@@ -32,6 +35,7 @@ public sealed class UplinkClientTests : IDisposable
     {
         _first.Dispose();
         _second.Dispose();
+        _pool.Dispose();
     }
 
     /// <summary>The clock stands still, so that a pause would never end.</summary>
@@ -88,6 +92,6 @@ public sealed class UplinkClientTests : IDisposable
         var link = new Uplink();
         var accounts = new AccountTable(new SubjectRouter(interest: null, link));
         var services = new PeerServices(new ConnectionServices(settings, new ConnectionLedger(), traces, _time, NullLogger.Instance), accounts);
-        return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", SystemNetwork.Instance, _time), services);
+        return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", new PeerConnector(SystemNetwork.Instance, _pool, _time)), services);
     }
 }

@@ -1,4 +1,4 @@
-namespace Bayou.Gateway.Peers;
+namespace Bayou.Gateway.Peers.Dialing;
 
 /// <summary>Exponential backoff: each pause is about twice the last, up to a limit, with jitter so that servers do not retry in step.</summary>
 internal sealed class Backoff(TimeSpan first, TimeSpan longest, Random random)
