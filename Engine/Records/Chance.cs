@@ -39,4 +39,12 @@ public static class Chance
         Seeded?.GetString(characters, length) ?? RandomNumberGenerator.GetString(characters, length);
 
     public static string SecretHex(int length) => SecretText("0123456789ABCDEF", length);
+
+    /// <summary>The items in a random order. LINQ's own shuffle draws from a source that cannot be seeded.</summary>
+    public static T[] Shuffle<T>(IEnumerable<T> items)
+    {
+        T[] shuffled = [.. items];
+        Random.Shuffle(shuffled);
+        return shuffled;
+    }
 }

@@ -6,6 +6,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Leaves;
@@ -22,7 +23,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     private static readonly string[] LastingErrors =
         [LeafHandshake.LoopError, LeafHandshake.SameClusterError, LeafHandshake.VersionError, LeafHandshake.ExtensionRefusal];
 
-    private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : [.. remote.Urls.Shuffle()];
+    private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : Chance.Shuffle(remote.Urls);
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
     private volatile LeafUrl[] _discovered = [];
     private int _next;
@@ -197,7 +198,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
                 let server = HostPort.TryParse(text ?? "", LeafUrl.DefaultPort, out var one) ? new RouteUrl(one.Host, one.Port) : null
                 where Uri.CheckHostName(server?.Host) != UriHostNameType.Unknown && !Array.Exists(_configured, known => known.Server.Address == server!.Address)
                 select first with { Server = server! };
-            _discovered = [.. urls.Take(MaxDiscovered).Shuffle()];
+            _discovered = Chance.Shuffle(urls.Take(MaxDiscovered));
         }
     }
 

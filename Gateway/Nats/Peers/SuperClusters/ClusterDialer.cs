@@ -4,6 +4,7 @@ using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
@@ -40,7 +41,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
         _failures++;
 
         // The server whose line has just ended may be silent, and would delay the others.
-        foreach (var url in services.Mesh.UrlsOf(cluster).Shuffle().OrderBy(url => url == _last).ToList())
+        foreach (var url in Chance.Shuffle(services.Mesh.UrlsOf(cluster)).OrderBy(url => url == _last).ToList())
         {
             var begun = Peers.Time.GetTimestamp();
             if (!stopping.IsCancellationRequested && await TryServeAsync(url, stopping))
