@@ -112,6 +112,12 @@ public sealed record StreamingOptions
     /// </summary>
     public TimeSpan MajorityTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>
+    /// Bytes of one read for a backup. Smaller reads would mostly be call overhead; larger ones would hold up other calls between two silos. No setting names
+    /// it; a simulation shrinks it with the segments.
+    /// </summary>
+    public int BackupReadBytes { get; init; } = 1 << 20;
+
     /// <summary>Log the streaming server's decisions (<c>-SD</c>).</summary>
     public bool Debug { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -87,15 +88,21 @@ internal sealed partial class LinkLane(
         }
     }
 
-    private async Task<Stream> ConnectAsync(CancellationToken cancellation)
+    private async Task<ISocket> CallAsync(CancellationToken cancellation)
     {
         var target = address() ?? throw new IOException("its address is not known yet");
         using var timeout = new CancellationTokenSource(options.ConnectTimeout, time);
         using var limited = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        var socket = await target.ConnectAsync(options.Network, PortUse.Link, limited.Token);
+        return await target.ConnectAsync(options.Network, PortUse.Link, limited.Token);
+    }
+
+    private async Task<Stream> ConnectAsync(CancellationToken cancellation)
+    {
+        var socket = await CallAsync(cancellation);
         try
         {
-            timeout.CancelAfter(options.GreetingTimeout);
+            using var timeout = new CancellationTokenSource(options.GreetingTimeout, time);
+            using var limited = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
             var stream = await LinkEncryption.CallAsync(options.Encryption, socket, limited.Token);
             await stream.WriteAsync(_greeting, limited.Token);
             if (await LinkGreeting.ReadAnswerAsync(stream, limited.Token) is { } refusal)

@@ -10,9 +10,6 @@ namespace Bayou.Grains.Leaders;
 /// <summary>Reads of a channel for backups and operators. These requests run beside others, so each finds the channel for itself.</summary>
 public sealed partial class ChannelGrain
 {
-    /// <summary>Bytes per read. Smaller reads would mostly be call overhead; larger ones would hold up other calls between two silos.</summary>
-    private const int BackupReadBytes = 1 << 20;
-
     public Task<BatchBytes?> CaptureAsync(ulong group) => LeadAsync(async () =>
         await FindAsync(group) is { } channel ? new BatchBytes(await channel.QueryAsync(static machine => machine.Save())) : null);
 
@@ -59,12 +56,12 @@ public sealed partial class ChannelGrain
 
     private Task<T> ReadAsync<T>(Func<T> read) => host.Services.Scheduler.ReadAsync(read);
 
-    private static byte[] Read(IBatchReader reader, ulong last)
+    private byte[] Read(IBatchReader reader, ulong last)
     {
         using (reader)
         {
-            var messages = new ArrayBufferWriter<byte>(BackupReadBytes);
-            while (messages.WrittenCount < BackupReadBytes && reader.TryRead(out var batch) && batch.BaseSequence <= last)
+            var messages = new ArrayBufferWriter<byte>(options.BackupReadBytes);
+            while (messages.WrittenCount < options.BackupReadBytes && reader.TryRead(out var batch) && batch.BaseSequence <= last)
             {
                 messages.Write(batch.Bytes.Span);
             }

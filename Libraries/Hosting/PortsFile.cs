@@ -17,6 +17,18 @@ internal static class PortsFile
     /// <summary>Whether two names of directories lead to the same file.</summary>
     public static bool AreSame(string directory, string? other) => other is not null && Path.GetFullPath(PathIn(directory)) == Path.GetFullPath(PathIn(other));
 
+    public static void Write(string directory, GatewayEndpoints endpoints, GatewayOptions options, INetwork network) =>
+        File.WriteAllText(PathIn(directory), Describe(endpoints, options, network));
+
+    /// <summary>Deletes the file, unless its directory has gone.</summary>
+    public static void Delete(string directory)
+    {
+        if (Directory.Exists(directory))
+        {
+            File.Delete(PathIn(directory));
+        }
+    }
+
     /// <summary>Every address under which each listener is reached.</summary>
     public static string Describe(GatewayEndpoints endpoints, GatewayOptions options, INetwork network)
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Settings;
@@ -69,7 +68,7 @@ internal sealed class ReadinessAnnouncer(
     {
         if (reloader.Options.PortsFileDirectory is { } directory)
         {
-            File.Delete(PortsFile.PathIn(directory));
+            PortsFile.Delete(directory);
         }
 
         return Task.CompletedTask;
@@ -127,12 +126,12 @@ internal sealed class ReadinessAnnouncer(
 
         if (options.PidFile is { } pidFile)
         {
-            await File.WriteAllTextAsync(pidFile, Environment.ProcessId.ToString(CultureInfo.InvariantCulture), stopping);
+            PidFile.Write(pidFile);
         }
 
         if (options.PortsFileDirectory is { } directory)
         {
-            await File.WriteAllTextAsync(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, options.Gateway, network), stopping);
+            PortsFile.Write(directory, endpoints, options.Gateway, network);
         }
 
         ServerLog.ServerReady(_server);

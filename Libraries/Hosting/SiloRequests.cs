@@ -11,10 +11,11 @@ internal static class SiloRequests
     /// <summary>
     /// Retries a request until a silo answers. A silo may be busy, be lost at this moment, or not know yet of this server, which has just joined.
     /// </summary>
+    /// <param name="time">The clock for the pauses.</param>
     /// <param name="ask">Sends the request.</param>
     /// <param name="cancellationToken">Stops the retries.</param>
     /// <param name="onFailure">Called with the exception of each failed attempt.</param>
-    public static async Task<T> InsistAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null)
+    public static async Task<T> InsistAsync<T>(TimeProvider time, Func<Task<T>> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null)
     {
         while (true)
         {
@@ -26,13 +27,14 @@ internal static class SiloRequests
                 || exception.GetBaseException() is ReplicaUnavailableException or ObjectDisposedException)
             {
                 onFailure?.Invoke(exception);
-                await Task.Delay(Pause, cancellationToken);
+                await Task.Delay(Pause, time, cancellationToken);
             }
         }
     }
 
     /// <summary>Retries a request without a result until a silo answers.</summary>
-    public static Task InsistAsync(Func<Task> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null) => InsistAsync(
+    public static Task InsistAsync(TimeProvider time, Func<Task> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null) => InsistAsync(
+        time,
         async () =>
         {
             await ask();

@@ -24,6 +24,7 @@ internal sealed class StreamingServer(
     EncryptionGuard encryption,
     ServerOptions options,
     Action<string> leave,
+    TimeProvider time,
     ILoggerFactory loggers,
     PartitionGuard? partition = null,
     IResponderLease? turn = null,
@@ -77,11 +78,12 @@ internal sealed class StreamingServer(
         }
 
         await replicas.ReadyAsync(cancellationToken);
-        await SiloRequests.InsistAsync(encryption.RequireKeyAsync, cancellationToken);
+        await SiloRequests.InsistAsync(time, encryption.RequireKeyAsync, cancellationToken);
         await replicas.LeaveOutLostAsync(cancellationToken);
-        await SiloRequests.InsistAsync(gateway.RegisterAsync, cancellationToken);
-        gateway.Adopt(await SiloRequests.InsistAsync(() => silo.Services.GetRequiredService<SessionDirectory>().ListAdoptedInboxesAsync(), cancellationToken));
-        var (clients, subscriptions) = await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), cancellationToken);
+        await SiloRequests.InsistAsync(time, gateway.RegisterAsync, cancellationToken);
+        gateway.Adopt(await SiloRequests.InsistAsync(
+            time, () => silo.Services.GetRequiredService<SessionDirectory>().ListAdoptedInboxesAsync(), cancellationToken));
+        var (clients, subscriptions) = await SiloRequests.InsistAsync(time, () => Recovery.ResumeAsync(), cancellationToken);
         var channels = replicas.Channels.Count(static channel => channel.Name.Shown == channel.Name.Value);
         if (clients + channels > 0)
         {
@@ -124,13 +126,13 @@ internal sealed class StreamingServer(
             while (true)
             {
                 using var life = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-                var recovery = await SiloRequests.InsistAsync(() => Task.FromResult(Recovery), stopping);
+                var recovery = await SiloRequests.InsistAsync(time, () => Task.FromResult(Recovery), stopping);
                 recovery.WatchAsync(life.Token).Ignore();
                 await _replaced.Task.WaitAsync(stopping);
                 Volatile.Write(ref _replaced, new(TaskCreationOptions.RunContinuationsAsynchronously));
                 await life.CancelAsync();
-                await SiloRequests.InsistAsync(gateway.RegisterAsync, stopping);
-                await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), stopping);
+                await SiloRequests.InsistAsync(time, gateway.RegisterAsync, stopping);
+                await SiloRequests.InsistAsync(time, () => Recovery.ResumeAsync(), stopping);
             }
         }
         catch (Exception) when (stopping.IsCancellationRequested)

@@ -29,10 +29,10 @@ internal sealed class GatewayStreaming(
 
     private async Task StartAsync(CancellationToken cancellationToken)
     {
-        await SiloRequests.InsistAsync(encryption.RequireKeyAsync, cancellationToken, OnFailure);
-        await SiloRequests.InsistAsync(gateway.RegisterAsync, cancellationToken, OnFailure);
+        await SiloRequests.InsistAsync(time, encryption.RequireKeyAsync, cancellationToken, OnFailure);
+        await SiloRequests.InsistAsync(time, gateway.RegisterAsync, cancellationToken, OnFailure);
         var inboxes = await SiloRequests.InsistAsync(
-            grains.GetGrain<IGatewayRegistryGrain>(0).ListAdoptedInboxesAsync, cancellationToken, OnFailure);
+            time, grains.GetGrain<IGatewayRegistryGrain>(0).ListAdoptedInboxesAsync, cancellationToken, OnFailure);
         gateway.Adopt(inboxes.ToDictionary(static pair => pair.Key, static pair => AckInbox.TryParse(pair.Value, out var inbox)
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));

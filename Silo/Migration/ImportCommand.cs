@@ -84,7 +84,7 @@ internal static class ImportCommand
             return null;
         }
 
-        await NewStore.FillAsync(target, options, writer => Write(plan, writer));
+        await NewStore.FillAsync(target, options, TimeProvider.System, writer => Write(plan, writer));
         await output.WriteLineAsync($"Imported into {options.StoreLocation}");
         return null;
     }

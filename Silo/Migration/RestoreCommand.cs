@@ -65,7 +65,7 @@ internal static class RestoreCommand
 
         await using var target = await outside.CreateStore(options);
         var (restored, guessed) = (default(BackupSummary), new List<string>());
-        await NewStore.FillAsync(target, options, Write, outside.Time, outside.Serializers);
+        await NewStore.FillAsync(target, options, outside.Time, Write, outside.Serializers);
         await output.WriteLineAsync($"Restored into {options.StoreLocation}. {restored.Noun}: {restored.Channels}, messages: {restored.Messages}");
         foreach (var stream in guessed)
         {

@@ -2,7 +2,7 @@ using System.CommandLine;
 using Bayou.Worlds.Command;
 using Bayou.Worlds.Simulated;
 
-if (args is [RunVerb.Name or ReplayVerb.Name or ShrinkVerb.Name, ..])
+if (args is [RunVerb.Name or ReplayVerb.Name or ShrinkVerb.Name or TwiceVerb.Name, ..])
 {
     FixedRuntime.Enter();
 }
@@ -16,6 +16,7 @@ var root = new RootCommand("Runs whole servers with clients, an operator and fau
     RunVerb.Create(),
     ReplayVerb.Create(),
     ShrinkVerb.Create(),
+    TwiceVerb.Create(),
     ProcessesVerb.Create(),
 };
 return root.Parse(args).Invoke();

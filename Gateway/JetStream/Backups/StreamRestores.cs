@@ -369,7 +369,7 @@ internal sealed partial class StreamRestores(
     private partial void LogWithoutPositions(string stream);
 
     /// <summary>A backup that is being received or restored.</summary>
-    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Quota, FileStream File)
+    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Quota, Stream File)
     {
         /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
         public required Action<long?> TellEnd { get; init; }

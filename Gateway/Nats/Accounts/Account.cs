@@ -5,13 +5,13 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>A tenant: its clients share subjects with each other, but not with clients of other accounts.</summary>
-public sealed class Account(string name, SubjectRouter router, TimeProvider? time = null, string? replyToken = null)
+public sealed class Account(string name, SubjectRouter router, TimeProvider time, string? replyToken = null)
 {
     private static readonly AccountLimits NoLimits = new();
     private static readonly StorageLimits NoStorageLimits = new();
 
-    private readonly PublishPace _messagePace = new(time ?? TimeProvider.System);
-    private readonly PublishPace _bytePace = new(time ?? TimeProvider.System);
+    private readonly PublishPace _messagePace = new(time);
+    private readonly PublishPace _bytePace = new(time);
     private LimitedUsers? _limitedUsers;
     private volatile ServiceImport[] _serviceImports = [];
     private volatile AccountOptions? _options;
@@ -25,7 +25,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     public SubjectRouter Router { get; } = router;
 
     /// <summary>Routes replies to requests that came from other accounts.</summary>
-    internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System, replyToken ?? ServiceReplies.NewServerToken());
+    internal ServiceReplies Replies { get; } = new(router, time, replyToken ?? ServiceReplies.NewServerToken());
 
     /// <summary>Options of the account; null for an account that only other servers know, and for the built-in accounts.</summary>
     public AccountOptions? Options
@@ -41,7 +41,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     /// <summary>The users of the account that have limits of their own.</summary>
     internal LimitedUsers LimitedUsers =>
-        LazyInitializer.EnsureInitialized(ref _limitedUsers, () => new(time ?? TimeProvider.System, limit => Counts.Count(Name, limit)));
+        LazyInitializer.EnsureInitialized(ref _limitedUsers, () => new(time, limit => Counts.Count(Name, limit)));
 
     /// <summary>Whether the account may use JetStream. The global account always may.</summary>
     public bool HasJetStream => Name == AccountNames.Global || _options is { Storage.Count: > 0 };

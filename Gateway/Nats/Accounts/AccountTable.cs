@@ -28,9 +28,9 @@ public sealed class AccountTable : IStorageQuotas
     /// <param name="global">The router of the global account.</param>
     /// <param name="time">The clock for reply timeouts and latencies.</param>
     /// <param name="counts">Counters of what account limits have refused.</param>
-    public AccountTable(SubjectRouter global, TimeProvider? time = null, LimitCounts? counts = null)
+    public AccountTable(SubjectRouter global, TimeProvider time, LimitCounts? counts = null)
     {
-        Time = time ?? TimeProvider.System;
+        Time = time;
         Counts = counts ?? new LimitCounts();
         _bySpan = _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
         Global = new Account(AccountNames.Global, global, Time, ReplyToken) { Counts = Counts };

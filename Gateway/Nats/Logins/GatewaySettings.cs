@@ -80,16 +80,16 @@ public sealed record GatewaySettings
     /// <param name="options">The options.</param>
     /// <param name="time">Clock that decides which account imports have expired.</param>
     /// <exception cref="InvalidDataException">A certificate or an account cannot be read; the message is for an operator.</exception>
-    public static GatewaySettings Of(GatewayOptions options, TimeProvider? time = null) => Make(options, time, before: null);
+    public static GatewaySettings Of(GatewayOptions options, TimeProvider time) => Make(options, time, before: null);
 
-    private static GatewaySettings Make(GatewayOptions options, TimeProvider? time, OperatorAccounts? before)
+    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, OperatorAccounts? before)
     {
         if (!options.Operator.IsUsed)
         {
             return new GatewaySettings(options, new ClientAuthenticators(options));
         }
 
-        var accounts = OperatorAccounts.Load(options.Operator, (time ?? TimeProvider.System).GetUtcNow().ToUnixTimeSeconds(), before);
+        var accounts = OperatorAccounts.Load(options.Operator, time.GetUtcNow().ToUnixTimeSeconds(), before);
         options = accounts.ApplyTo(options);
         return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts);
     }
@@ -97,7 +97,7 @@ public sealed record GatewaySettings
     /// <summary>Builds the next version of the settings from new options.</summary>
     /// <inheritdoc cref="Of" path="/param"/>
     /// <inheritdoc cref="Of" path="/exception"/>
-    internal GatewaySettings Next(GatewayOptions options, TimeProvider? time = null) =>
+    internal GatewaySettings Next(GatewayOptions options, TimeProvider time) =>
         (!options.Operator.IsUsed && HaveSameUsers(options, Options) ? new GatewaySettings(options, Authenticators) : Make(options, time, Accounts)) with
         {
             Version = Version + 1,

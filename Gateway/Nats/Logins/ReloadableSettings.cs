@@ -3,7 +3,7 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.Logins;
 
 /// <summary>Holds the current options together with the users and certificates that were loaded for them, so that a reload replaces all in one step.</summary>
-public sealed class ReloadableSettings(GatewayOptions options, TimeProvider? time = null) : CurrentSettings
+public sealed class ReloadableSettings(GatewayOptions options, TimeProvider time) : CurrentSettings
 {
     private GatewaySettings _now = GatewaySettings.Of(options, time);
 

@@ -18,6 +18,9 @@ internal sealed record ConfigurationEnvironment
     /// <summary>Whether a file may exist. Finding out by reading it costs a hundredth of a second at start.</summary>
     public Func<string, bool> HasFile { get; init; } = static _ => true;
 
+    /// <summary>Whether a directory exists.</summary>
+    public Func<string, bool> HasDirectory { get; init; } = Directory.Exists;
+
     /// <summary>The address of a host name; null where it has none.</summary>
     public Func<string, IPAddress?> ResolveHost { get; init; } = _ => null;
 

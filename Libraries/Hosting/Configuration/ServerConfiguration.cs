@@ -86,7 +86,7 @@ internal static class ServerConfiguration
             report.AddWithoutEffect(new Language.SourceLocation("command line"), flag);
         }
 
-        options = SettleKey(Settle(options), environment);
+        options = SettleKey(Settle(options, environment), environment);
         if (environment.Variables.GetValueOrDefault(PostgresVariable) is { Length: > 0 } postgres)
         {
             options = options with { Postgres = postgres, Sql = options.Sql with { Source = postgres } };
@@ -132,7 +132,7 @@ internal static class ServerConfiguration
     /// Derives the options that depend on others. An unlimited payload is bounded by the pending bytes of one client. A server with an uplink has no clients of
     /// its own; as with NATS Streaming, its <c>authorization</c> is its default login at the uplink.
     /// </summary>
-    private static ServerOptions Settle(ServerOptions options) => options with
+    private static ServerOptions Settle(ServerOptions options, ConfigurationEnvironment environment) => options with
     {
         Gateway = WithMonitoring(options.Gateway.Uplink.IsUsed ? WithoutClients(options.Gateway) : options.Gateway, options) with
         {
@@ -144,7 +144,7 @@ internal static class ServerConfiguration
                 : options.Gateway.Uplink,
             Cluster = FindCluster(options),
         },
-        Streaming = options.Streaming with { Directory = FindDirectory(options) },
+        Streaming = options.Streaming with { Directory = FindDirectory(options, environment) },
         Peers = options.Peers is { } peers ? WithoutItself(peers) : null,
     };
 
@@ -208,10 +208,10 @@ internal static class ServerConfiguration
     /// <summary>
     /// Chooses the one directory for streams and channels: JetStream's <c>store_dir</c>, unless another streaming directory is set or the default one exists.
     /// </summary>
-    private static string FindDirectory(ServerOptions options)
+    private static string FindDirectory(ServerOptions options, ConfigurationEnvironment environment)
     {
         var (directory, usual) = (options.Streaming.Directory, new StreamingOptions().Directory);
-        return options.Gateway.JetStream.StoreDirectory is { } other && directory == usual && !Directory.Exists(usual) ? other : directory;
+        return options.Gateway.JetStream.StoreDirectory is { } other && directory == usual && !environment.HasDirectory(usual) ? other : directory;
     }
 
     /// <summary>Drops the options for clients, for a server that no client logs in to. Its credentials may be empty strings, which count as not set.</summary>

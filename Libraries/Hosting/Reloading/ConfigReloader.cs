@@ -1,4 +1,3 @@
-using System.Globalization;
 using Bayou.Gateway;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
@@ -60,12 +59,12 @@ internal sealed class ConfigReloader(
 
         if (next.PortsFileDirectory is { } directory && directory != _options.PortsFileDirectory)
         {
-            File.WriteAllText(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, next.Gateway, network));
+            PortsFile.Write(directory, endpoints, next.Gateway, network);
         }
 
         if (next.PidFile is { } pidFile && pidFile != _options.PidFile)
         {
-            File.WriteAllText(pidFile, Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+            PidFile.Write(pidFile);
         }
 
         foreach (var log in logs.OfType<ServerLoggerProvider>())
@@ -75,9 +74,9 @@ internal sealed class ConfigReloader(
 
         gateway.Apply(settings);
         var former = Interlocked.Exchange(ref _options, next).PortsFileDirectory;
-        if (Directory.Exists(former) && !PortsFile.AreSame(former, next.PortsFileDirectory))
+        if (former is not null && !PortsFile.AreSame(former, next.PortsFileDirectory))
         {
-            File.Delete(PortsFile.PathIn(former));
+            PortsFile.Delete(former);
         }
 
         foreach (var warning in tooFew is null ? loaded.Warnings : [.. loaded.Warnings, tooFew])

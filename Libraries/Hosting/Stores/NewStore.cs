@@ -17,7 +17,7 @@ internal static class NewStore
 {
     /// <summary>Fills the store through <paramref name="write"/>, and completes it. Serializers are built unless the caller has them.</summary>
     public static async Task FillAsync(
-        IImportTarget target, ServerOptions options, Action<ImportWriter> write, TimeProvider? time = null, IServiceProvider? serializers = null)
+        IImportTarget target, ServerOptions options, TimeProvider time, Action<ImportWriter> write, IServiceProvider? serializers = null)
     {
         await using (var own = serializers is null ? SiloContainer.BuildSerializers() : null)
         {
@@ -26,7 +26,7 @@ internal static class NewStore
                 target.Store,
                 ClusterServices.SettingsOf(options with { Peers = options.Peers?.For(target.Store.Identity.Silo) }),
                 options.Replicas,
-                new SessionEpoch((ulong)(time ?? TimeProvider.System).GetUtcNow().ToUnixTimeMilliseconds()),
+                new SessionEpoch((ulong)time.GetUtcNow().ToUnixTimeMilliseconds()),
                 NewSecret,
                 silo.GetRequiredService<IGrainStorageSerializer>(),
                 (grain, key) => GrainId.Create(silo.GetRequiredService<GrainTypeResolver>().GetGrainType(grain), key),

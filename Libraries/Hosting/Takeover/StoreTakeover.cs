@@ -101,7 +101,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
         RequireNoProblems();
         RequireRoom(plan, target);
-        await NewStore.FillAsync(target, options, writer =>
+        await NewStore.FillAsync(target, options, _time, writer =>
         {
             writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
             Conclude();

@@ -42,6 +42,9 @@ public sealed class EventLoop : IDisposable
     /// <summary>Process whose code runs now; null for the code of the run itself.</summary>
     public VirtualProcess? Running => _running;
 
+    /// <summary>Called before each event, with its process. Two runs that should be the same are compared by this.</summary>
+    public Action<VirtualProcess?, Action>? Watch { get; set; }
+
     /// <summary>Id of the only thread that runs; all others wait.</summary>
     internal int RunningThread { get; set; }
 
@@ -77,6 +80,7 @@ public sealed class EventLoop : IDisposable
             throw new InvalidOperationException($"After {MaxEventCount} events there is no end in sight.");
         }
 
+        Watch?.Invoke(next.Process, next.Action);
         if (next.Process is null)
         {
             next.Action();

@@ -6,10 +6,28 @@ namespace Bayou.Simulation.Engine;
 /// </summary>
 public sealed class VirtualClock(EventLoop loop, DateTimeOffset start, double rate = 1)
 {
-    private TimeSpan _offset;
+    /// <summary>Readings at one moment after which a program is taken to spin.</summary>
+    private const int SpinReadings = 100_000;
 
-    /// <summary>Monotonic time in units of 100 ns.</summary>
-    public long Timestamp => (long)(loop.Now.Ticks * rate);
+    private TimeSpan _offset;
+    private TimeSpan _readAt;
+    private int _readings;
+    private long _spun;
+
+    /// <summary>Monotonic time in units of 100 ns. It moves for a program that spins on it, as one does that waits for less than a millisecond.</summary>
+    public long Timestamp
+    {
+        get
+        {
+            (_readings, _readAt) = (_readAt == loop.Now ? _readings + 1 : 0, loop.Now);
+            if (_readings > SpinReadings)
+            {
+                (_readings, _spun) = (0, _spun + TimeSpan.TicksPerMillisecond);
+            }
+
+            return (long)(loop.Now.Ticks * rate) + _spun;
+        }
+    }
 
     public DateTimeOffset UtcNow => start + _offset + new TimeSpan(Timestamp);
 

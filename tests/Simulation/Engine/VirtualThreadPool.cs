@@ -38,7 +38,7 @@ public sealed class VirtualThreadPool
     public void Clear() => _queue.Clear();
 
     /// <summary>Takes the oldest piece of work; null if there is none.</summary>
-    internal Action? Take() => _queue.TryDequeue(out var work) ? RunnerOf(work) : null;
+    internal Action? Take() => _queue.TryDequeue(out var work) ? new Work(this, work).Run : null;
 
     private static void Sleep(Baton isAsleep)
     {
@@ -51,8 +51,6 @@ public sealed class VirtualThreadPool
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_IsThreadPoolThread")]
     private static extern void SetIsPoolThread(Thread thread, bool value);
-
-    private Action RunnerOf(object work) => () => Run(work);
 
     /// <summary>Other events are not on the pool, like the threads of sockets in the server, which hand long work over to it.</summary>
     private void Run(object work)
@@ -75,5 +73,12 @@ public sealed class VirtualThreadPool
             SetIsPoolThread(thread, value: false);
             ExecutionContext.Restore(_cleanContext);
         }
+    }
+
+    private sealed class Work(VirtualThreadPool pool, object item)
+    {
+        public void Run() => pool.Run(item);
+
+        public override string ToString() => item.GetType().ToString();
     }
 }

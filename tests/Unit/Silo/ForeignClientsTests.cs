@@ -32,10 +32,10 @@ public sealed class ForeignClientsTests : IDisposable
         var cluster = new ClusterOptions { Name = "east" };
         var options = new GatewayOptions { Cluster = cluster };
         _mesh = new RouteMesh(
-            new ReloadableSettings(options),
+            new ReloadableSettings(options, TimeProvider.System),
             cluster,
             new ServerIdentity("me", Moment.Now(_time)),
-            new AdvertisedAddresses(new ReloadableSettings(options), static () => 4222, static () => 6222),
+            new AdvertisedAddresses(new ReloadableSettings(options, TimeProvider.System), static () => 4222, static () => 6222),
             interest,
             new ClientUrls(static () => []),
             extension: null,

@@ -99,7 +99,7 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     }
 
     private static PortAuthenticator NewPortAuthenticator(string? user) => new(
-        new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }),
+        new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }, TimeProvider.System),
         new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>

@@ -129,7 +129,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
             },
         };
         listener.Start();
-        _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter()), mesh: null,
+        _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter(), TimeProvider.System), mesh: null,
             new ServerIdentity("a", default), TimeProvider.System);
         _ = new StanMetrics(meters, new StreamingTraffic(), new PublishBacklog(TimeProvider.System, NullLogger.Instance));
         _ = new GrainMetrics(meters, _host, new SessionCount(), new ChannelCensus(_host, deliveries: null!, TimeProvider.System));

@@ -163,7 +163,7 @@ public sealed class ReloadPlanTests
     public void Authenticator_StaysForAsLongAsItsUsersDo()
     {
         var options = Loading.Options(Users).Gateway;
-        var settings = GatewaySettings.Of(options);
+        var settings = GatewaySettings.Of(options, TimeProvider.System);
         var first = settings.Authenticators;
         Assert.Same(first, settings.Next(options with { MaxPayloadBytes = 10 }).Authenticators);
         Assert.NotSame(first, settings.Next(options with { Users = [.. options.Users] }).Authenticators);

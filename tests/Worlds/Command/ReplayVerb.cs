@@ -18,7 +18,7 @@ internal static class ReplayVerb
 
         int Execute(ParseResult parse)
         {
-            var run = WorldRun.Execute(flags.Read(parse), story =>
+            var run = WorldRun.Execute(flags.Read(parse), (story, _) =>
             {
                 story.Told = Console.WriteLine;
                 story.Logged = parse.GetValue(log) ? Console.WriteLine : null;

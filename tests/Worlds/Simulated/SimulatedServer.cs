@@ -102,6 +102,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     {
         ReadFile = path => path == _machine.ConfigurationPath ? _machine.Configuration : throw new FileNotFoundException(null, path),
         HasFile = path => path == _machine.ConfigurationPath,
+        HasDirectory = static _ => false,
         ResolveHost = host => _machine.Stage.Internet.FindAddresses(host).FirstOrDefault(),
     });
 
@@ -133,7 +134,12 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     {
         var source = new ConfigSource(options, Files, Load);
         ServerFeature[] features = [new("Simulation", Adopt), _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
-        options = options with { Gateway = Files.Apply(options.Gateway, out _), Peers = store is null ? null : options.Peers?.For(store.Identity.Silo) };
+        options = options with
+        {
+            Gateway = Files.Apply(options.Gateway, out _),
+            Peers = store is null ? null : options.Peers?.For(store.Identity.Silo),
+            Streaming = options.Streaming with { BackupReadBytes = (int)_machine.Sizes.SegmentBytes / _random.Pick(1, 16) },
+        };
         var server = _server = store is null
             ? GatewayHost.Build(options, loaded.Configuration, source, features)
             : ServerHost.Build(options, loaded.Configuration, source, store, Fail, features);

@@ -1,3 +1,4 @@
+using Bayou.Simulation.Engine;
 using Bayou.Workloads;
 using Bayou.Workloads.Ledgers;
 
@@ -34,12 +35,12 @@ internal sealed record WorldRun(
     }
 
     /// <param name="options">The world.</param>
-    /// <param name="listen">May set the listeners of the story before it begins.</param>
-    public static WorldRun Execute(WorldOptions options, Action<Story>? listen = null)
+    /// <param name="listen">May set the listeners of the story and of the events, before they begin.</param>
+    public static WorldRun Execute(WorldOptions options, Action<Story, EventLoop>? listen = null)
     {
         using var stage = new SimulatedStage(options.Seed);
         var world = new World(stage, options);
-        listen?.Invoke(world.Story);
+        listen?.Invoke(world.Story, stage.Loop);
         if (!stage.Run(world.RunAsync, MostEvents))
         {
             world.Ledger.Report("world: never comes to rest", $"It is stopped after {MostEvents} events.");

@@ -21,7 +21,7 @@ public sealed class AccountTests : IDisposable
     public AccountTests()
     {
         var global = new SubjectRouter(_interest);
-        _accounts = new AccountTable(global);
+        _accounts = new AccountTable(global, TimeProvider.System);
         _east = new FakeClient(global, id: 1);
         _west = new FakeClient(global, id: 2);
         _route = new FakeRoute(global).As("N1");
@@ -45,7 +45,7 @@ public sealed class AccountTests : IDisposable
     [InlineData(true, "$G NORTH")]
     public void Account_IsServedBeforeAClientComes_WhereClientsOfOtherServersMayBeInIt(bool hasRemoteClients, string expected)
     {
-        var accounts = new AccountTable(new SubjectRouter()) { HasRemoteClients = hasRemoteClients };
+        var accounts = new AccountTable(new SubjectRouter(), TimeProvider.System) { HasRemoteClients = hasRemoteClients };
         var served = new List<string>();
         accounts.Serve(account => served.Add(account.Name), account => served.Remove(account.Name));
         accounts.Apply(new GatewayOptions { Accounts = [new AccountOptions { Name = "NORTH" }] });

@@ -88,12 +88,12 @@ public sealed class AdministrationAccessTests
     [InlineData("127.0.0.1", false, Dashboard, null)]
     public void Dashboard_ServesOtherMachines_OnlyWithRemoteAdministration(string remote, bool isAllowed, string? origin, int? status)
     {
-        var access = new AdministrationAccess(new ReloadableSettings(ByUser with { AllowRemoteAdministration = isAllowed }));
+        var access = new AdministrationAccess(new ReloadableSettings(ByUser with { AllowRemoteAdministration = isAllowed }, TimeProvider.System));
         Assert.Equal(status, access.Refuse(IPAddress.Parse(remote), origin, Basic("admin:secret"), Dashboard)?.StatusCode);
     }
 
     private static AdministrationRefusal? Refuse(GatewayOptions options, string? remote, string? origin = null, string? authorization = null) =>
-        new AdministrationAccess(new ReloadableSettings(options)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
+        new AdministrationAccess(new ReloadableSettings(options, TimeProvider.System)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
 
     private static string Basic(string login) => "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(login));
 }

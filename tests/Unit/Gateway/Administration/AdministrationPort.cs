@@ -98,7 +98,7 @@ internal sealed class AdministrationPort
             .AddSingleton(new ServerIdentity("test", default))
             .AddSingleton(new StreamingOptions())
             .AddSingleton(TimeProvider.System)
-            .AddSingleton<CurrentSettings>(new ReloadableSettings(new GatewayOptions()));
+            .AddSingleton<CurrentSettings>(new ReloadableSettings(new GatewayOptions(), TimeProvider.System));
         return (Partition is null ? services : services.AddSingleton(Partition)).BuildServiceProvider();
     }
 

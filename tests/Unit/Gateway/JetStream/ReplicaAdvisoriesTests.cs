@@ -23,7 +23,7 @@ public sealed class ReplicaAdvisoriesTests : IDisposable
     public ReplicaAdvisoriesTests()
     {
         var global = new SubjectRouter();
-        var accounts = new AccountTable(global);
+        var accounts = new AccountTable(global, TimeProvider.System);
         (_user, _operator) = (new FakeClient(global, id: 1), new FakeClient(global, id: 2));
         _user.Connection.TryJoin(accounts.GetOrAdd("APP"));
         _operator.Connection.TryJoin(accounts.System);

@@ -19,13 +19,13 @@ public sealed class ConnectionLoginTests : IDisposable
         Name = "sensor", Password = "secret", Account = "PLANT", Permissions = new() { Publish = new() { Allow = ["readings"] } },
     };
 
-    private readonly ReloadableSettings _settings = new(new GatewayOptions { Users = [Sensor] });
+    private readonly ReloadableSettings _settings = new(new GatewayOptions { Users = [Sensor] }, TimeProvider.System);
     private readonly PasswordChecks _passwords = new();
     private readonly Device _device = new();
     private readonly ConnectionLogin _login;
 
     public ConnectionLoginTests() => _login = new ConnectionLogin(_device, new LoginServices(
-        _settings, new AccountTable(new SubjectRouter()), _passwords, Callouts: null!, new RefusalCounts(), TimeProvider.System, NullLogger.Instance));
+        _settings, new AccountTable(new SubjectRouter(), TimeProvider.System), _passwords, Callouts: null!, new RefusalCounts(), TimeProvider.System, NullLogger.Instance));
 
     public void Dispose()
     {

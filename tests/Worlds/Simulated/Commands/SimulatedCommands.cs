@@ -93,6 +93,7 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
     {
         ReadFile = path => path == here.ConfigurationPath ? here.Configuration : throw new FileNotFoundException(null, path),
         HasFile = path => path == here.ConfigurationPath,
+        HasDirectory = static _ => false,
 
         // A restore listens nowhere, so any address serves.
         ResolveHost = static _ => IPAddress.Loopback,

@@ -85,12 +85,12 @@ public sealed class UplinkClientTests : IDisposable
     {
         var uplink = new UplinkOptions { Urls = [new RouteUrl("127.0.0.1", ((IPEndPoint)_first.LocalEndpoint).Port)] };
         var options = new GatewayOptions { Uplink = uplink };
-        var settings = new ReloadableSettings(options);
+        var settings = new ReloadableSettings(options, TimeProvider.System);
         var identity = new ServerIdentity("me", Moment.Now(_time));
         var addresses = new AdvertisedAddresses(settings, static () => 0, static () => 0);
         var traces = new TraceReporter(settings, identity, addresses, cluster: null, _time);
         var link = new Uplink();
-        var accounts = new AccountTable(new SubjectRouter(interest: null, link));
+        var accounts = new AccountTable(new SubjectRouter(interest: null, link), TimeProvider.System);
         var services = new PeerServices(new ConnectionServices(settings, new ConnectionLedger(), traces, _time, NullLogger.Instance), accounts);
         return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", new PeerConnector(SystemNetwork.Instance, _pool, _time)), services);
     }

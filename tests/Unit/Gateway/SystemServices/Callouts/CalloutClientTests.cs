@@ -31,7 +31,7 @@ public sealed class CalloutClientTests : IDisposable
     public CalloutClientTests()
     {
         // So long that no test gets there before a busy machine has written a question.
-        var settings = new ReloadableSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1) });
+        var settings = new ReloadableSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1) }, TimeProvider.System);
         _accounts = new AccountTable(new SubjectRouter(), _time);
         _identity = new ServerIdentity("me", Moment.Now(_time), KeyPair.CreatePair(PrefixByte.Server));
         var addresses = new AdvertisedAddresses(settings, static () => 1, static () => 0);

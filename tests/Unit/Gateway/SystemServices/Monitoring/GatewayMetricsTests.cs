@@ -23,7 +23,7 @@ public sealed class GatewayMetricsTests : IDisposable
     {
         _client = new FakeClient(_router);
         _ = new GatewayMetrics(
-            _meters.Factory, _registry, new AccountTable(_router), mesh: null, new ServerIdentity("a", Moment.Now(_time)), _time);
+            _meters.Factory, _registry, new AccountTable(_router, TimeProvider.System), mesh: null, new ServerIdentity("a", Moment.Now(_time)), _time);
     }
 
     [Fact]
