@@ -7,8 +7,8 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Backups;
 
 /// <summary>
-/// A stream that is filled, backed up, deleted and restored, at times with a second operator in the way. When it is full it refuses new messages, so only a
-/// deletion may remove any.
+/// A stream that is filled, backed up, deleted and restored, at times with a second operator in the way. A limit refuses new messages, or else is never
+/// exceeded, so only a deletion may remove any.
 /// </summary>
 internal sealed class RestoredStream(Workload workload, Site site, JetStreamClient publisher, string name, Random random)
 {
@@ -16,8 +16,10 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     private readonly List<Message> _messages = [];
     private readonly int _count = random.Size(5, 80);
     private readonly int _size = random.Chance(0.1) ? random.Size(8 << 10, 32 << 10) : random.Size(10, 2000);
-    private readonly string? _limit = random.Pick(null, null, "max_msgs", "max_bytes", "max_bytes");
+    private readonly string? _limit = random.Pick(null, "max_msgs", "max_bytes", "max_bytes", "max_bytes");
     private bool _isPublishing;
+    private bool _discardsOld;
+    private bool _wasCreatedFirst;
 
     /// <summary>Whether its site had no key at first, so that its messages may grow in a restore.</summary>
     public required bool BeganPlain { get; init; }
@@ -28,7 +30,8 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
     public async Task LiveAsync(JetStreamClient first, JetStreamClient second, bool changesKey)
     {
-        var (keeper, config) = (new StreamKeeper(workload, site, first, _past), DrawConfig());
+        var (keeper, isLimitedLater) = (new StreamKeeper(workload, site, first, _past), _limit is not null && random.Chance(changesKey ? 0.8 : 0.3));
+        var config = DrawConfig(isLimitedLater ? null : _limit);
         var (way, consumers) = (random.Pick(BackupWay.Snapshot, BackupWay.Snapshot, BackupWay.File, BackupWay.Generation), random.Pick(0, 0, 1, 3, 10));
         workload.Tell($"has {config.ToJsonString()} with {consumers} consumers");
         await first.CreateStreamAsync(config);
@@ -38,7 +41,8 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         }
 
         await PublishAsync(_count);
-        _isPublishing = !changesKey && random.Chance(0.6);
+        await (isLimitedLater ? LimitAsync(first, config) : Task.CompletedTask);
+        _isPublishing = random.Chance(0.6) && !_discardsOld;
         var publishing = KeepPublishingAsync(new Random(random.Next()));
         if (workload.Step($"backs {name} up as a {way}") && await keeper.BackUpAsync(way, random) is { } backup)
         {
@@ -48,7 +52,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
         _isPublishing = false;
         await publishing;
-        await PublishAsync(random.Next(4));
+        await PublishAsync(_discardsOld ? 0 : random.Next(4));
     }
 
     /// <summary>Reads the stream as it is now, or as a backup of its site has it.</summary>
@@ -75,11 +79,25 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     }
 
     private string? CircumstanceOf(StreamPast.Restore? restore) =>
-        restore is not null && _limit == "max_bytes" && BeganPlain && KeySettings.Of(site.Servers[0]).Count > 0
+        restore is not null && _discardsOld && _limit == "max_bytes" && BeganPlain && KeySettings.Of(site.Servers[0]).Count > 0
             ? $"from a plain {restore.Backup.Kind} under max_bytes and a key"
-            : _past.HasFailedRestore ? "beside a restore that has failed" : null;
+        : _wasCreatedFirst ? "created just as a restore begins"
+        : _past.FailedRestore is { } failed ? $"made again beside a failed restore of its {failed.Backup.Kind}"
+        : null;
 
-    private JsonObject DrawConfig()
+    /// <summary>Gives the filled stream a limit that would drop its oldest messages, with room for all that it has. It gets no more of them.</summary>
+    private async Task LimitAsync(JetStreamClient client, JsonObject config)
+    {
+        var room = random.Pick(1, 1.01, 1.1, 2);
+        if (_messages.TrueForAll(static message => message.AcknowledgedAt is not null) && workload.Step($"sets {_limit} of {name} to {room} times its content"))
+        {
+            var state = (await client.RequireAsync($"STREAM.INFO.{name}"))["state"]!;
+            (config["discard"], config[_limit!], _discardsOld) = ("old", (long)(room * (long)state[_limit == "max_bytes" ? "bytes" : "messages"]!), true);
+            await client.RequireAsync($"STREAM.UPDATE.{name}", config);
+        }
+    }
+
+    private JsonObject DrawConfig(string? limit)
     {
         const int Overhead = 80;
         var config = new JsonObject
@@ -92,9 +110,9 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
             ["compression"] = random.Pick("none", "none", "s2"),
             ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
         };
-        if (_limit is not null)
+        if (limit is not null)
         {
-            config[_limit] = (long)(_count * random.Pick(0.8, 1, 1.1, 1.5) * (_limit == "max_bytes" ? _size + Overhead : 1));
+            config[limit] = (long)(_count * random.Pick(0.8, 1, 1.1, 1.5) * (limit == "max_bytes" ? _size + Overhead : 1));
         }
 
         return config;
@@ -102,7 +120,8 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
     private async Task RestoreAsync(StreamKeeper keeper, StreamKeeper other, StreamBackup backup, JsonObject config)
     {
-        var (rival, delay, own) = (random.Pick(Rival.None, Rival.None, Rival.Restores, Rival.Creates, Rival.Creates), random.Seconds(0.001, 0.1), random.Next());
+        var rival = _discardsOld ? random.Pick(Rival.None, Rival.Restores) : random.Pick(Rival.None, Rival.Restores, Rival.Creates, Rival.Creates);
+        var (looks, delay, own) = (random.Chance(0.6) ? 100 : 0, random.Seconds(0.0002, 0.02), random.Next());
         if (!workload.Step($"deletes {name} and restores {backup}"))
         {
             return;
@@ -124,15 +143,22 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
                 return false;
             }
 
+            // It may wait until it sees the unfinished stream.
+            while (looks-- > 0 && (await other.Client.CallAsync($"STREAM.INFO.{name}")).Error == ApiAnswer.StreamNotFound)
+            {
+                await World.WaitAsync(0.002);
+            }
+
             await World.WaitAsync(delay.TotalSeconds);
             if (rival == Rival.Restores)
             {
                 return await other.RestoreAsync(backup, new Random(own));
             }
 
-            await other.DeleteAsync();
+            var wasThere = await other.DeleteAsync();
             var created = await other.Client.CallAsync($"STREAM.CREATE.{name}", config);
-            workload.Tell($"has created {name} again: {created}");
+            _wasCreatedFirst = !wasThere && created.IsSuccess;
+            workload.Tell($"has created {name} again: {(created.IsSuccess ? "done" : created)}");
             await PublishAsync(5);
             return created.IsSuccess;
         }

@@ -33,8 +33,8 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         return await workload.BackUpAsync(random.Pick(site.Processes), place, keep, QualifiedName) is { } saved ? new StreamBackup(Snapshot: null, saved) : null;
     }
 
-    /// <summary>Insists until the stream is gone.</summary>
-    public async Task DeleteAsync()
+    /// <summary>Insists until the stream is gone, and returns whether the last request has found it.</summary>
+    public async Task<bool> DeleteAsync()
     {
         var (deletion, isInDoubt, answer) = (past.BeginDeletion(), false, new ApiAnswer(Message: null));
         var isGone = await World.EventuallyAsync(async () =>
@@ -51,6 +51,7 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
 
         deletion.EndedAt = isInDoubt ? TimeSpan.MaxValue : World.Now;
         workload.Tell($"has deleted {past.Stream}{(isInDoubt ? ", with a request in doubt" : "")}: {answer}");
+        return answer.IsSuccess;
     }
 
     /// <summary>Tries once, and returns whether the stream is restored.</summary>

@@ -10,8 +10,8 @@ public sealed class StreamPast(World world, string stream)
 
     public string Stream => stream;
 
-    /// <summary>Whether a restore has ended without being reported done.</summary>
-    public bool HasFailedRestore => _restores.Exists(static restore => restore is { EndedAt: not null, Messages: null });
+    /// <summary>A restore that has ended without being reported done; null if there is none.</summary>
+    public Restore? FailedRestore => _restores.Find(static restore => restore is { EndedAt: not null, Messages: null });
 
     /// <summary>Whether a deletion had been asked for by then.</summary>
     public bool WasDeletedBy(TimeSpan time) => _deletions.Exists(deletion => deletion.BegunAt <= time);
