@@ -16,7 +16,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     private readonly List<Message> _messages = [];
     private readonly int _count = random.Size(5, 80);
     private readonly int _size = random.Chance(0.1) ? random.Size(8 << 10, 32 << 10) : random.Size(10, 2000);
-    private readonly string? _limit = random.Pick(null, "max_msgs", "max_bytes", "max_bytes", "max_bytes");
+    private string? _limit;
     private bool _isPublishing;
     private bool _discardsOld;
     private bool _wasCreatedFirst;
@@ -30,6 +30,8 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
     public async Task LiveAsync(JetStreamClient first, JetStreamClient second, bool changesKey)
     {
+        // A key makes messages larger, which matters most under a limit of bytes.
+        _limit = changesKey && random.Chance(0.6) ? "max_bytes" : random.Pick(null, null, "max_msgs", "max_bytes");
         var (keeper, isLimitedLater) = (new StreamKeeper(workload, site, first, _past), _limit is not null && random.Chance(changesKey ? 0.8 : 0.3));
         var config = DrawConfig(isLimitedLater ? null : _limit);
         var (way, consumers) = (random.Pick(BackupWay.Snapshot, BackupWay.Snapshot, BackupWay.File, BackupWay.Generation), random.Pick(0, 0, 1, 3, 10));
@@ -88,7 +90,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     /// <summary>Gives the filled stream a limit that would drop its oldest messages, with room for all that it has. It gets no more of them.</summary>
     private async Task LimitAsync(JetStreamClient client, JsonObject config)
     {
-        var room = random.Pick(1, 1.01, 1.1, 2);
+        var room = random.Pick(1, 1, 1.01, 1.1, 2);
         if (_messages.TrueForAll(static message => message.AcknowledgedAt is not null) && workload.Step($"sets {_limit} of {name} to {room} times its content"))
         {
             var state = (await client.RequireAsync($"STREAM.INFO.{name}"))["state"]!;

@@ -26,7 +26,7 @@ public sealed class RestoresWorkload(World world) : Workload(world)
     public override async Task RunAsync()
     {
         var (first, second, publisher) = (Client("operator"), Client("operator"), Client("publisher"));
-        var streamWithNewKey = Random.Chance(_beganPlain ? 0.4 : 0.2) ? Random.Next(1, 3) : 0;
+        var streamWithNewKey = Random.Chance(_beganPlain ? 0.5 : 0.2) ? Random.Next(1, 3) : 0;
         while (_streams.Count < MostStreams && await PauseAsync(1))
         {
             var stream = new RestoredStream(this, _site, publisher, $"KEPT{_streams.Count + 1}", new Random(Random.Next())) { BeganPlain = _beganPlain };

@@ -1,5 +1,6 @@
 using Bayou.Workloads.Backups;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Buckets;
@@ -19,6 +20,7 @@ public sealed class BucketsWorkload(World world) : Workload(world)
     private Bucket _bucket = null!;
     private StreamPast _past = null!;
     private StreamKeeper _keeper = null!;
+    private NatsClient _loader = null!;
     private int _hotKeys;
     private int _valueBytes;
 
@@ -28,13 +30,14 @@ public sealed class BucketsWorkload(World world) : Workload(world)
     {
         (_site, _account) = (Random.Pick(World.Sites), Random.Pick(World.Accounts));
         var history = Random.Pick(1, 1, 1, 2, 5, 64);
-        (_hotKeys, _valueBytes) = (Random.Size(2, 30), Random.Chance(0.25) ? Random.Size(16 << 10, 40 << 10) : Random.Size(50, 8 << 10));
+        (_hotKeys, _valueBytes) = (Random.Size(2, 30), Random.Chance(0.1) ? Random.Size(8 << 10, 32 << 10) : Random.Size(200, 8 << 10));
         _bucket = new Bucket(World, _account, "settings", history);
         _past = new StreamPast(World, _bucket.Stream);
-        _keeper = new StreamKeeper(this, _site, Client("operator"), _past);
+        (_keeper, _loader) = (new StreamKeeper(this, _site, Client("operator"), _past), Client("loader").Nats);
         var config = _bucket.ConfigAt(_site);
         config["compression"] = Random.Pick("none", "none", "s2");
         await _keeper.Client.CreateStreamAsync(config);
+        _site.BackupBegins += () => Detach(World.IsStorming ? RushAsync(new Random(Random.Next()), World.WaitAsync(0.2)) : Task.CompletedTask);
         Tell($"has {_bucket.Stream} at {_site} in {_account}: history {history}, {_hotKeys} busy keys, {_valueBytes} bytes, {config["compression"]}");
     }
 
@@ -85,11 +88,11 @@ public sealed class BucketsWorkload(World world) : Workload(world)
     /// <summary>Writes in bursts, which the server stores as batches, and of which a share is never overwritten.</summary>
     private async Task LoadAsync(Random random)
     {
-        var (client, burst, lasting) = (Client("loader").Nats, random.Size(3, 30), random.Pick(0.05, 0.15, 0.3));
+        var (burst, lasting) = (random.Size(3, 30), random.Pick(0.05, 0.15, 0.3));
         while (await PauseAsync(burst / 10.0))
         {
             await Task.WhenAll(Enumerable.Range(0, burst).Select(_ =>
-                _bucket.WriteAsync(client, random.Chance(lasting) ? _bucket.Key($"lasting.{_bucket.Keys.Count}") : HotKey(random), _valueBytes)));
+                _bucket.WriteAsync(_loader, random.Chance(lasting) ? _bucket.Key($"lasting.{_bucket.Keys.Count}") : HotKey(random), _valueBytes)));
         }
     }
 
@@ -137,11 +140,22 @@ public sealed class BucketsWorkload(World world) : Workload(world)
         var ways = new[] { random.Pick(Enum.GetValues<BackupWay>()), random.Pick(Enum.GetValues<BackupWay>()) };
         while (await PauseAsync(World.Storm.TotalSeconds / World.Slowness / MostBackups) && _backups.Count < MostBackups)
         {
-            var (way, own) = (random.Pick(ways), new Random(random.Next()));
-            if (Step($"backs {_bucket.Stream} up as a {way}") && await _keeper.BackUpAsync(way, own) is { } backup)
+            var (way, own, rush) = (random.Pick(ways), new Random(random.Next()), random.Chance(0.5) ? new Random(random.Next()) : null);
+            if (Step($"backs {_bucket.Stream} up as a {way}{(rush is null ? "" : ", while keys are overwritten quickly")}"))
             {
-                _backups.Add(backup);
+                var taking = _keeper.BackUpAsync(way, own);
+                await (rush is null ? Task.CompletedTask : RushAsync(rush, until: taking));
+                _backups.AddRange(await taking is { } backup ? [backup] : []);
             }
+        }
+    }
+
+    /// <summary>Most backups are over in milliseconds, and would meet no write at the usual pace.</summary>
+    private async Task RushAsync(Random random, Task until)
+    {
+        for (var left = 30; left > 0 && !until.IsCompleted; left--)
+        {
+            await _bucket.WriteAsync(_loader, HotKey(random), _valueBytes);
         }
     }
 
