@@ -333,7 +333,7 @@ run_beside() {
   suite_timeout=2700 # That may be little for as long as those run.
   keep seeds simulate "$SIMULATION_SEEDS"
   keep Simulation run_program Simulation "$@"
-  keep worlds run_worlds --seeds "$WORLD_SEEDS"
+  keep worlds run_worlds --seeds "$WORLD_SEEDS" --surface --shrink
 }
 
 # keep <name> <command...>: its output and its exit code, for `show`.
@@ -453,7 +453,7 @@ run_step() {
 
 long_simulation() { check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"; }
 
-long_worlds() { check "Worlds: fresh seeds" run_worlds --minutes 35; }
+long_worlds() { check "Worlds: fresh seeds" run_worlds --minutes 30 --shrink; }
 
 # Once more with the store that other systems than Linux have.
 long_portable() { BAYOU_PORTABLE_DISK=1 run_suite Process -trait- Stage=long; }

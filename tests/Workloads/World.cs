@@ -39,6 +39,8 @@ public sealed class World
 
     public Ledger Ledger { get; }
 
+    public Usage Usage { get; } = new();
+
     public IReadOnlyList<Workload> Workloads { get; }
 
     public List<Site> Sites { get; } = [];
@@ -138,6 +140,17 @@ public sealed class World
         _abandoned.TrySetResult();
     }
 
+    /// <summary>Lets the workloads add their settings, and writes the configuration files. <see cref="RunAsync"/> begins with this.</summary>
+    public void Configure()
+    {
+        foreach (var workload in Workloads)
+        {
+            workload.Configure();
+        }
+
+        Sites.ForEach(static site => site.Processes.ForEach(static server => server.WriteConfiguration()));
+    }
+
     /// <summary>Runs all phases. The findings are in the <see cref="Ledger"/>, and the servers still run.</summary>
     public async Task RunAsync()
     {
@@ -153,11 +166,7 @@ public sealed class World
         var sites = Sites.Select(static site => $"{site} ({string.Join(", ", site.Processes)}){string.Concat(site.Hubs.Select(static hub => $" at {hub}"))}");
         Story.Tell("world", $"seed {Options.Seed}: {string.Join("; ", sites)}; accounts {string.Join(", ", Accounts)}");
         Story.Tell("world", $"workloads {string.Join(", ", Workloads.Select(static workload => workload.Name))}");
-        foreach (var workload in Workloads)
-        {
-            workload.Configure();
-        }
-
+        Configure();
         await Task.WhenAll(StartServersAsync(), ForAllAsync(static workload => workload.SetUpAsync()));
         Story.Tell("world", "the storm begins");
         _calmSince = null;

@@ -30,9 +30,6 @@ public sealed class PayloadCipher : IDisposable
     private const int TextOffset = NumberOffset + sizeof(ulong);
     private const int KeyBytes = 32;
 
-    /// <summary>Key stretching rounds. An operator's key may be a plain word; this makes each guess cost a tenth of a second.</summary>
-    private const int Stretching = 210_000;
-
     /// <summary>Most ciphers that a thread caches, one per process that encrypted. A channel holds payloads of only a few processes.</summary>
     private const int MaxReady = 64;
 
@@ -53,6 +50,12 @@ public sealed class PayloadCipher : IDisposable
         _writing = _key = MasterKey.Of(key);
         _previous = previousKey.Length == 0 || previousKey == key ? null : MasterKey.Of(previousKey);
     }
+
+    /// <summary>
+    /// Key stretching rounds. An operator's key may be a plain word; this makes each guess cost a tenth of a second. Only a simulation, which starts thousands
+    /// of servers, lowers it.
+    /// </summary>
+    internal static int Stretching { get; set; } = 210_000;
 
     /// <summary>Fingerprint that tells this key from others, and says nothing else about it.</summary>
     public ReadOnlyMemory<byte> Fingerprint => _key.Fingerprint;

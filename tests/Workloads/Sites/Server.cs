@@ -80,6 +80,7 @@ public sealed class Server
         }
 
         Machine.Configuration = file.Merge(Site.Settings).Merge(Settings).ToText();
+        _world.Usage.NoteSettings(file);
     }
 
     /// <summary>Starts it with the settings as they are now, unless it runs.</summary>

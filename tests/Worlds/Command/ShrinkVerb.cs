@@ -33,7 +33,7 @@ internal static class ShrinkVerb
     /// <summary>Shrinks a world, and prints its story, the finding, and the command line that repeats it.</summary>
     public static void Print(WorldRun failed, string symptom, int mostRuns)
     {
-        var small = new Shrinker(failed, symptom, mostRuns).Shrink();
+        var small = new Shrinker(failed, symptom, mostRuns, static options => WorldRun.Execute(options)).Shrink();
         Console.WriteLine(
             $"Seed {failed.Options.Seed} shows \"{symptom}\" with {small.Workloads.Count} of its {failed.Workloads.Count} workloads and "
             + $"{small.Story.Steps.Count} of its {failed.Story.Steps.Count} steps:");

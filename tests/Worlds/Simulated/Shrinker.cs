@@ -6,7 +6,7 @@ namespace Bayou.Worlds.Simulated;
 /// Leaves out of a failed world whatever its symptom does not need: first workloads, then time, then steps. Each change moves all later events, so a symptom
 /// that needs lucky timing keeps more steps than it strictly needs.
 /// </summary>
-internal sealed class Shrinker(WorldRun failed, string symptom, int mostRuns)
+internal sealed class Shrinker(WorldRun failed, string symptom, int mostRuns, Func<WorldOptions, WorldRun> execute)
 {
     private WorldRun _smallest = failed;
     private int _runs;
@@ -44,7 +44,7 @@ internal sealed class Shrinker(WorldRun failed, string symptom, int mostRuns)
 
     private bool Try(WorldOptions options)
     {
-        if (_runs++ < mostRuns && WorldRun.Execute(options) is var run && run.Shows(symptom))
+        if (_runs++ < mostRuns && execute(options) is var run && run.Shows(symptom))
         {
             _smallest = run;
             return true;

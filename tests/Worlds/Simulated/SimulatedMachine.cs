@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Bayou.Simulation.Disk;
 using Bayou.Simulation.Engine;
@@ -9,6 +10,7 @@ using Bayou.Worlds.Simulated.Commands;
 namespace Bayou.Worlds.Simulated;
 
 /// <summary>A virtual machine: its address, disk and clock, and the server that it runs now, if any.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "A process that is killed disposes of nothing.")]
 internal sealed class SimulatedMachine : IMachine
 {
     private SimulatedServer? _server;

@@ -133,7 +133,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     private void Build(LoadResult loaded, ServerOptions options, SiloStore? store, OperatorNotes? notes)
     {
         var source = new ConfigSource(options, Files, Load);
-        ServerFeature[] features = [new("Simulation", Adopt), _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
+        ServerFeature[] features = [new("Simulation", Adopt, NotePages), _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
         options = options with
         {
             Gateway = Files.Apply(options.Gateway, out _),
@@ -167,6 +167,12 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         // The host would time its stop by the real clock.
         services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
     }
+
+    private void NotePages(WebApplication server, ServerOptions options) => server.Use((context, next) =>
+    {
+        _machine.Stage.Pages.Add(context.Request.Path.ToString());
+        return next(context);
+    });
 
     private async Task ServeAsync(WebApplication server, IReadOnlyList<string> warnings)
     {

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Records.Network;
 using Bayou.Simulation.Engine;
 using Bayou.Workloads;
@@ -26,12 +27,19 @@ internal sealed class SimulatedStage : IStage, IDisposable
     private readonly List<SimulatedMachine> _machines = [];
     private readonly List<VirtualProcess> _running = [];
 
-    public SimulatedStage(int seed)
+    /// <param name="seed">Decides all delays and faults of machines and of the network.</param>
+    /// <param name="pool">Null for a stage on which no server is started.</param>
+    public SimulatedStage(int seed, VirtualThreadPool? pool)
     {
         Seed = seed;
-        FixedRuntime.Pool.Clear();
-        Chance.Seeded = Draws.For(seed, nameof(Chance));
-        Loop = new EventLoop { Pool = FixedRuntime.Pool };
+        if (pool is not null)
+        {
+            pool.Clear();
+            Chance.Seeded = Draws.For(seed, nameof(Chance));
+            PayloadCipher.Stretching = 1;
+        }
+
+        Loop = new EventLoop { Pool = pool };
         Internet = new VirtualInternet(Loop, Draws.For(seed, nameof(Internet)));
         Orleans = new SimulatedOrleans(Loop, Draws.For(seed, nameof(Orleans)), IsUnreachable, Internet.DrawDelay);
         _commands = new SimulatedCommands(Loop, Draws.For(seed, nameof(SimulatedCommands)));
@@ -48,6 +56,9 @@ internal sealed class SimulatedStage : IStage, IDisposable
     public VirtualInternet Internet { get; }
 
     public SimulatedOrleans Orleans { get; }
+
+    /// <summary>Paths that were asked for at the monitoring ports.</summary>
+    public HashSet<string> Pages { get; } = [];
 
     public TimeProvider Time { get; }
 

@@ -16,11 +16,14 @@ internal sealed record WorldRun(
     /// <summary>Several times what the busiest sound world needs.</summary>
     private const long MostEvents = 4_000_000;
 
-    public TimeSpan Storm { get; private init; }
+    public TimeSpan Storm { get; init; }
 
     public TimeSpan VirtualTime { get; private init; }
 
     public long Events { get; private init; }
+
+    /// <summary>The parts of the server's surface that it has used.</summary>
+    public IReadOnlyCollection<string> Used { get; private init; } = [];
 
     /// <summary>Hash over the story and the times of all bytes on the network. The same options and sources give the same one.</summary>
     public ulong Hash { get; private init; }
@@ -30,15 +33,24 @@ internal sealed record WorldRun(
     /// <summary>Whether all workloads that the options ask for fit the seed's world.</summary>
     public static bool Fits(WorldOptions options)
     {
-        using var stage = new SimulatedStage(options.Seed);
+        using var stage = new SimulatedStage(options.Seed, pool: null);
         return new World(stage, options).Workloads.Count >= options.Only.Count;
+    }
+
+    /// <summary>The settings that a world begins with. No server is started, so thousands of worlds can be asked.</summary>
+    public static IReadOnlyCollection<string> FindSettings(WorldOptions options)
+    {
+        using var stage = new SimulatedStage(options.Seed, pool: null);
+        var world = new World(stage, options);
+        world.Configure();
+        return world.Usage.Used;
     }
 
     /// <param name="options">The world.</param>
     /// <param name="listen">May set the listeners of the story and of the events, before they begin.</param>
     public static WorldRun Execute(WorldOptions options, Action<Story, EventLoop>? listen = null)
     {
-        using var stage = new SimulatedStage(options.Seed);
+        using var stage = new SimulatedStage(options.Seed, FixedRuntime.Pool);
         var world = new World(stage, options);
         listen?.Invoke(world.Story, stage.Loop);
         if (!stage.Run(world.RunAsync, MostEvents))
@@ -55,6 +67,7 @@ internal sealed record WorldRun(
         return new WorldRun(options, world.Story, world.Ledger.Findings, world.Ledger.Counts, [.. world.Workloads.Select(static one => one.Name)])
         {
             Storm = world.Storm,
+            Used = [.. world.Usage.Used, .. stage.Pages.Select(static page => $"operation {page}")],
             VirtualTime = world.Now,
             Events = stage.Loop.EventCount,
             Hash = stage.Loop.Trace.Hash,

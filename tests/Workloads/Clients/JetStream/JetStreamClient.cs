@@ -154,6 +154,7 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
         var messages = new List<StoredMessage>();
         while (await ReadNextAsync(stream, messages.Count == 0 ? from : messages[^1].Sequence + 1) is { } next)
         {
+            World.Usage.NoteHeaders(next.Headers);
             messages.Add(next);
         }
 

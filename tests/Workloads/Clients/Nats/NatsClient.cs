@@ -65,6 +65,7 @@ public sealed class NatsClient
             return false;
         }
 
+        World.Usage.NotePublish(subject, payload);
         var block = headers is { Count: > 0 } ? headers.Encode() : [];
         var target = replyTo is null ? subject : $"{subject} {replyTo}";
         SendLine(block.Length > 0 ? $"HPUB {target} {block.Length} {block.Length + payload.Length}" : $"PUB {target} {payload.Length}", headers, payload);
@@ -182,6 +183,8 @@ public sealed class NatsClient
     {
         if (_wire is not null)
         {
+            World.Usage.NotePacket("NATS", line.Split(' ', 2)[0]);
+            World.Usage.NoteHeaders(headers);
             Speak("sends", line, headers, payload);
             _wire.Send(Encoding.UTF8.GetBytes(line + "\r\n"));
         }
@@ -223,6 +226,7 @@ public sealed class NatsClient
                 Headers.Parse(bytes.Slice(start, headerBytes)),
                 bytes[(start + headerBytes)..(start + total)].ToArray());
             taken = start + total + 2;
+            World.Usage.NoteHeaders(message.Headers);
             Speak("gets", line, message.Headers, message.Payload);
             _subscriptions.GetValueOrDefault(Number(words[2]))?.Received(message);
         }
