@@ -1,0 +1,59 @@
+using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Workloads.Mqtt;
+
+/// <summary>The account of the deliveries with QoS 1 and 2 of one device, or of all members of a shared subscription.</summary>
+public sealed class Inbox
+{
+    private readonly Fleet _fleet;
+    private readonly Dictionary<Post, (MqttConnection On, int Qos)> _arrivals = [];
+
+    public Inbox(Fleet fleet, string name, bool isShared = false)
+    {
+        // The standard keeps the order of one publisher's messages with the same topic and QoS. The members of a group are not in step.
+        var promise = new Promise(Repeats.Allowed, isShared ? null : message => fleet[message] is { Connection: not null } post
+            ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"
+            : message.Name);
+        (_fleet, IsShared) = (fleet, isShared);
+        Owed = fleet.Ledger.Open(isShared ? "mqtt shared subscription" : "mqtt session", name, fleet.Account, promise);
+    }
+
+    public Destination Owed { get; }
+
+    public bool IsShared { get; }
+
+    public List<Device> Devices { get; } = [];
+
+    /// <summary>Judges a delivery of a message that a subscription admits.</summary>
+    public void Receive(Post post, MqttMessage delivery, Device device, MqttConnection connection)
+    {
+        Owed.Allow(post.Message);
+        Owed.Receive(delivery.Payload, $"with QoS {delivery.Qos} as {device.Name} at {connection.Server}", delivery.IsDuplicate);
+        Owed.Finish(post.Message, device.Name);
+        if (_arrivals.TryGetValue(post, out var former) && post.IsStoredOnce && post.Site == device.Site)
+        {
+            if (former.Qos == 2 && delivery.Qos == 2)
+            {
+                Report("gets a message of QoS 2 twice", post);
+            }
+            else if (former.On == connection)
+            {
+                Report("gets a message twice on one connection", post);
+            }
+        }
+
+        _arrivals[post] = (connection, delivery.Qos);
+    }
+
+    /// <summary>Reports an anomaly that the circumstances of a loss have no part in.</summary>
+    public void Report(string anomaly, Post post) => _fleet.Ledger.Report($"{Owed.Kind}: {anomaly}", $"{post.Message} at {Owed.Name}", post.Message);
+
+    public void Excuse(string reason, Predicate<Post>? which = null)
+    {
+        foreach (var message in Owed.Invited.Where(message => !Owed.HasArrived(message) && which?.Invoke(_fleet[message]) != false).ToList())
+        {
+            Owed.Excuse(message, reason);
+        }
+    }
+}

@@ -1,0 +1,153 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Workloads.Mqtt;
+
+/// <summary>
+/// Meters whose readings a stream captures, and whose states it does not. The stream may be full for a time, and may refuse large readings for good. It has
+/// each reading that was acknowledged, and a refusal harms no other message.
+/// </summary>
+public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
+{
+    private const string Stream = "READINGS";
+
+    /// <summary>Its limit is on headers and payload together, and no properties are longer.</summary>
+    private const int LargestMessage = 4000;
+
+    /// <summary>Tries after the faults that show that a message goes round in circles.</summary>
+    private const int HopelessTries = 4;
+
+    private readonly List<Post> _readings = [];
+    private readonly Dictionary<Device, int> _highestQos = [];
+    private JetStreamClient _owner = null!;
+    private JsonObject _config = null!;
+    private Destination _stored = null!;
+    private double _largeShare;
+
+    public override double Share => 0.2;
+
+    public override async Task SetUpAsync()
+    {
+        _owner = ConnectJetStream(Fleet.Site, Fleet.Account.Owner, "owner");
+        _config = new JsonObject
+        {
+            ["name"] = Stream,
+            ["subjects"] = new JsonArray($"{Root}.reading.>"),
+            ["num_replicas"] = Fleet.Site.Replicas,
+            ["placement"] = Fleet.Site.Placement,
+            ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
+            ["discard"] = "new",
+            ["max_msgs"] = Random.Chance(0.4) ? Random.Size(5, 100) : -1,
+            ["max_msg_size"] = _largeShare > 0 ? LargestMessage : -1,
+        };
+        Tell($"has {_config.ToJsonString()}");
+        await Task.WhenAll(base.SetUpAsync(), _owner.CreateStreamAsync(_config));
+    }
+
+    public override Task RunAsync() => Task.WhenAll(base.RunAsync(), MakeRoomAsync());
+
+    public override async Task SettleAsync()
+    {
+        await base.SettleAsync();
+        Fleet.Devices.ForEach(CheckThrownOut);
+        await _owner.ReadIntoAsync(Stream, AllowRepeats(_stored));
+    }
+
+    public override async Task CheckRestoredAsync(RestoredBackup backup)
+    {
+        if (backup.Original == Fleet.Site)
+        {
+            // Before the sessions, whose check publishes more readings.
+            var auditor = ConnectJetStream(backup.Copy, Fleet.Account.Owner, "auditor");
+            await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
+            await auditor.RequireAsync($"STREAM.DELETE.{Stream}");
+            await auditor.Nats.CloseAsync();
+            await base.CheckRestoredAsync(backup);
+        }
+    }
+
+    protected override void AddDevices()
+    {
+        _largeShare = Random.Pick(0, 0, 0.01, 0.05);
+        _stored = Ledger.Open("stream of topics", Stream, Fleet.Account, Promise.Once);
+        Fleet.MayThrowOut = true;
+        Fleet.Published += OnPublished;
+        for (var count = Random.Next(2, 5); count > 0; count--)
+        {
+            var meter = AddDevice("meter", Random.Pick(0u, MqttHello.Forever, MqttHello.Forever));
+            (meter.WillTopic, _highestQos[meter]) = (Random.Chance(0.5) ? $"{Root}/will/{meter.Name}" : null, Random.Pick(0, 1, 2, 2));
+        }
+
+        var display = AddDevice("display", MqttHello.Forever);
+        display.Publishes = false;
+        display.Subscriptions.Add(new MqttFilter($"{Root}/#", Random.Next(1, 3)));
+    }
+
+    protected override void Publish(Device device)
+    {
+        var (qos, isState) = (Math.Min(_highestQos[device], Random.Pick(0, 1, 1, 2, 2)), Random.Chance(0.25));
+        var size = !isState && Random.Chance(_largeShare) ? LargestMessage + Random.Size(1, 2000) : Random.Size(1, 500);
+        Publish(device, $"{Root}/{(isState ? "state" : "reading")}/{device.Name}", qos, size, isRetained: isState);
+        if (!isState && Random.Chance(0.15))
+        {
+            Publish(device, $"{Root}/state/{device.Name}", qos, size: 0, isRetained: true);
+        }
+    }
+
+    protected override string? FindStuck(Device device) =>
+        device.Client.Open.Any(static open => !open.IsTaken && open.Message.Payload.Length > LargestMessage)
+        && device.Line.Connections.TakeLast(HopelessTries).Count(
+            one => one is { AcceptedAt: not null, Ending: Ending.ByServer } && !Fleet.Site.Troubles.AreBetween(one.OpenedAt, World.Now)) == HopelessTries
+            ? "mqtt device: is thrown out again and again, for a message that a stream refuses for good"
+            : null;
+
+    private void OnPublished(Post post)
+    {
+        if (post.Topic.StartsWith($"{Root}/reading/", StringComparison.Ordinal))
+        {
+            _readings.Add(post);
+            if (post.Sent.Payload.Length <= LargestMessage)
+            {
+                _stored.Expect(post.Message);
+            }
+        }
+    }
+
+    /// <summary>Lets the stream have a reading as often as it was sent, unless QoS 2 prevents that.</summary>
+    private Destination AllowRepeats(Destination stored)
+    {
+        foreach (var post in _readings.Where(static post => !post.IsStoredOnce && post.Sent.Payload.Length <= LargestMessage))
+        {
+            for (var count = post.Resends; count > 0; count--)
+            {
+                stored.AllowRepeat(post.Message);
+            }
+        }
+
+        return stored;
+    }
+
+    /// <summary>A device that uses only QoS 0 waits for no acknowledgement, so the manual gives no reason to end its connection.</summary>
+    private void CheckThrownOut(Device device)
+    {
+        if (_highestQos.GetValueOrDefault(device, -1) == 0 && device.Line.Connections.Find(one => one is { AcceptedAt: not null, Reason: Reason.QuotaExceeded }
+                && Fleet.WasSteady(Fleet.Site, one.EndedAt!.Value, one.EndedAt.Value)) is { } connection)
+        {
+            Ledger.Report(
+                "mqtt device: is thrown out, for a message of QoS 0 that a stream refuses", $"{device.Name} at {connection.EndedAt?.TotalSeconds:F3} s");
+        }
+    }
+
+    private async Task MakeRoomAsync()
+    {
+        if ((int)_config["max_msgs"]! > 0)
+        {
+            await PauseAsync(20);
+            Tell($"lifts the limit of {Stream}");
+            _config["max_msgs"] = -1;
+            await _owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
+        }
+    }
+}

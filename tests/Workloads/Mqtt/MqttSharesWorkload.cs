@@ -1,0 +1,57 @@
+using Bayou.Workloads.Clients.Mqtt;
+
+namespace Bayou.Workloads.Mqtt;
+
+/// <summary>Services that divide the readings of sensors among their members by shared subscriptions. Members join, leave, crash, or are all away.</summary>
+public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
+{
+    private readonly List<SharedGroup> _groups = [];
+
+    public override double Share => 0.2;
+
+    protected override void AddDevices()
+    {
+        for (var count = Random.Next(1, 4); count > 0; count--)
+        {
+            var text = $"$share/{Random.Pick("backend", "backend", "audit.v1")}/{Root}/{Random.Pick("#", "+/alarm", "+/+", "hall/#")}";
+            if (!_groups.Exists(group => group.Filter.Text == text))
+            {
+                _groups.Add(new SharedGroup(Fleet, new MqttFilter(text, Random.Next(1, 3)), _groups));
+                AddMembers(_groups[^1]);
+            }
+        }
+
+        for (var count = Random.Next(2, 5); count > 0; count--)
+        {
+            AddDevice("sensor", Random.Pick(0u, MqttHello.Forever));
+        }
+
+        // An ordinary subscriber gets all, whatever the groups do.
+        Fleet.Devices[^1].Subscriptions.Add(new MqttFilter($"{Root}/+/alarm", Qos: 1));
+    }
+
+    protected override void Publish(Device device) =>
+        Publish(device, $"{Root}/{Random.Pick("hall", "yard")}/{Random.Pick("alarm", "heat")}", Random.Pick(0, 1, 1, 1, 2), Random.Size(1, 300));
+
+    protected override (string Action, Action Take) DrawAction(Device device)
+    {
+        if (_groups.Find(group => group.Inbox == device.Inbox) is not { } own || Random.Chance(0.85))
+        {
+            return base.DrawAction(device);
+        }
+
+        return device.Subscriptions.Wanted.FirstOrDefault() is not { } subscription ? ($"joins {own.Filter.Text}", () => device.Subscriptions.Add(own.Filter))
+            : device != own.Inbox.Devices[0] ? ($"leaves {own.Filter.Text}", () => device.Subscriptions.Remove(subscription))
+            : base.DrawAction(device);
+    }
+
+    private void AddMembers(SharedGroup group)
+    {
+        for (var count = Random.Pick(1, 2, 2, 3); count > 0; count--)
+        {
+            var member = AddDevice("member", Random.Pick<uint>(Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), inbox: group.Inbox);
+            (member.Publishes, member.SubscribesAgain) = (false, Random.Chance(0.5));
+            member.Subscriptions.Add(group.Filter);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Workloads.Mqtt;
+
+/// <summary>
+/// A shared subscription: one share name with one filter. By the standard each of its messages reaches a member, also if the lasting members are away.
+/// </summary>
+internal sealed class SharedGroup
+{
+    public const string TakenByNamesake = "taken by another filter with its share name";
+
+    /// <summary>A server learns within this time that a member has come or gone at another.</summary>
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
+
+    private readonly Fleet _fleet;
+    private readonly List<SharedGroup> _all;
+
+    public SharedGroup(Fleet fleet, MqttFilter filter, List<SharedGroup> all)
+    {
+        (_fleet, Filter, _all, Inbox) = (fleet, filter, all, new Inbox(fleet, filter.Text, isShared: true));
+        Inbox.Owed.Circumstance = Explain;
+    }
+
+    public MqttFilter Filter { get; }
+
+    public Inbox Inbox { get; }
+
+    public IEnumerable<SharedGroup> Namesakes => _all.Where(other => other != this && other.Filter.ShareName == Filter.ShareName);
+
+    private string? Explain(Message message)
+    {
+        var (from, to) = (message.SentAt - Moment, (message.AcknowledgedAt ?? message.SentAt) + Moment);
+        var rivals = Namesakes.Where(other => other.Filter.Matches(_fleet[message].Topic)).ToList();
+        var connections = Inbox.Devices.SelectMany(static member => member.Line.Connections).Where(static one => one.AcceptedAt is not null).ToList();
+        var leaving = connections.FindAll(one => one.EndedAt >= from && one.EndedAt <= to);
+        var staying = Inbox.Devices.Exists(member => member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
+            && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
+        var isTroubled = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
+        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message)) ? TakenByNamesake
+            : !staying ? "while no member is connected"
+            : leaving.Count > 0 && !isTroubled ? $"while one member {WayOf(leaving[0].Ending)} and another stays"
+            : isTroubled || !_fleet.WasSteady(_fleet.Site, from, to) ? "in a fault of servers or of their lines"
+            : rivals.Count > 0 ? "beside another filter with its share name"
+            : null;
+    }
+
+    private static string WayOf(Ending ending) => ending is Ending.Goodbye or Ending.GoodbyeWithWill ? "says goodbye" : "loses its connection";
+}
