@@ -46,10 +46,10 @@ public abstract class MqttWorkload(World world) : Workload(world)
     {
         // The last server has only just been started.
         Fleet.ReadyAt = World.Now + TimeSpan.FromSeconds(1);
-        World.OperationBegins += OnOperationBegins;
+        Fleet.Site.BackupBegins += OnBackupBegins;
         await World.WaitAsync(1);
         await Task.WhenAll(PublishAsync(Random.Pick(0.08, 0.15, 0.4)), StirAsync(Random.Pick(0.7, 1.5, 4)));
-        World.OperationBegins -= OnOperationBegins;
+        Fleet.Site.BackupBegins -= OnBackupBegins;
         Fleet.Devices.ForEach(static device => device.Client.HoldAcks(isHolding: false));
     }
 
@@ -154,13 +154,7 @@ public abstract class MqttWorkload(World world) : Workload(world)
         }
     }
 
-    private void OnOperationBegins(Site site)
-    {
-        if (site == Fleet.Site)
-        {
-            Detach(FlurryAsync(40, Random.Seconds(0.03, 0.3)));
-        }
-    }
+    private void OnBackupBegins() => Detach(FlurryAsync(40, Random.Seconds(0.03, 0.3)));
 
     private async Task FlurryAsync(int count, TimeSpan span)
     {
