@@ -46,7 +46,7 @@ public sealed partial class Device
         foreach (var (post, subscription, connection) in _passing)
         {
             var (from, to) = (post.Message.SentAt - TimeSpan.FromSeconds(1), post.Message.SentAt + TimeSpan.FromSeconds(3));
-            if (post.Connection is { } sender && !(sender.EndedAt < to) && subscription.GrantedAt < from && connection.AcceptedAt < from
+            if (post.Connection is { } sender && !(sender.EndedAt < to) && subscription.GrantedAt < from && connection.AcceptedAt < from && !connection.WasSlow
                 && !(subscription.LeavingAt < to) && !(connection.EndedAt < to) && to < World.Now && _fleet.WasSteady(Site, from, to))
             {
                 _fleet.Ledger.Count("mqtt: deliveries with QoS 0 that are owed");

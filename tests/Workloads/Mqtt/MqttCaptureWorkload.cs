@@ -52,17 +52,16 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     {
         await base.SettleAsync();
         Fleet.Devices.ForEach(CheckThrownOut);
-        await _owner.ReadIntoAsync(Stream, AllowRepeats(_stored));
+        AllowRepeats();
+        await _owner.ReadIntoAsync(Stream, _stored);
     }
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
         if (backup.Original == Fleet.Site)
         {
-            // Before the sessions, whose check publishes more readings.
             var auditor = ConnectJetStream(backup.Copy, Fleet.Account.Owner, "auditor");
             await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
-            await auditor.RequireAsync($"STREAM.DELETE.{Stream}");
             await auditor.Nats.CloseAsync();
             await base.CheckRestoredAsync(backup);
         }
@@ -116,17 +115,15 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     }
 
     /// <summary>Lets the stream have a reading as often as it was sent, unless QoS 2 prevents that.</summary>
-    private Destination AllowRepeats(Destination stored)
+    private void AllowRepeats()
     {
         foreach (var post in _readings.Where(static post => !post.IsStoredOnce && post.Sent.Payload.Length <= LargestMessage))
         {
             for (var count = post.Resends; count > 0; count--)
             {
-                stored.AllowRepeat(post.Message);
+                _stored.AllowRepeat(post.Message);
             }
         }
-
-        return stored;
     }
 
     /// <summary>A device that uses only QoS 0 waits for no acknowledgement, so the manual gives no reason to end its connection.</summary>

@@ -12,15 +12,18 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
     private readonly JsonObject _permissions = [];
     private readonly List<Device> _restricted = [];
 
-    /// <summary>The devices that have met a mistyped permission, with the time from which they are owed all again.</summary>
-    private readonly Dictionary<Device, TimeSpan> _met = [];
+    /// <summary>The devices that have met a mistyped permission to subscribe.</summary>
+    private readonly HashSet<Device> _met = [];
+
+    /// <summary>Those of them that only connected meanwhile, and have not subscribed again, with the time at which the permission was back.</summary>
+    private readonly Dictionary<Device, TimeSpan> _trusting = [];
 
     public override bool Fits => World.HasAccounts;
 
     public override double Share => 0.25;
 
     /// <summary>Not the devices that may have had no subscriptions at the moment of a backup.</summary>
-    protected override IEnumerable<Device> BackedUp => Fleet.Devices.Where(device => !_met.ContainsKey(device));
+    protected override IEnumerable<Device> BackedUp => Fleet.Devices.Where(device => !_met.Contains(device));
 
     public override Task RunAsync() => Task.WhenAll(base.RunAsync(), EditAsync());
 
@@ -35,7 +38,7 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             (valve.Denied, valve.SubscribesAgain) = (new MqttFilter($"{Root}/secret/#", Qos: 0), Random.Chance(0.2));
             valve.Subscriptions.Add(new MqttFilter($"{Root}/{Random.Pick("#", "+/+", "command/+")}", Random.Next(1, 3)));
             valve.Inbox.Owed.Circumstance = message =>
-                _met.TryGetValue(valve, out var since) && message.SentAt >= since ? "after its device connected while a permission was mistyped" : null;
+                _trusting.TryGetValue(valve, out var since) && message.SentAt >= since ? "after its device connected while a permission was mistyped" : null;
             _restricted.Add(valve);
         }
 
@@ -108,12 +111,17 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             }
 
             // A client that is connected at a reload loses its subscriptions. One that is told that its session is present has no reason to ask again.
-            _met.TryAdd(device, World.Now);
+            _met.Add(device);
             device.Inbox.Excuse("its user had no permission for it");
             if (connected.Contains(device) || device.SubscribesAgain || !device.Subscriptions.AreSettled)
             {
                 device.Subscriptions.Renew(areGone: false);
                 device.Subscriptions.Ask();
+                _trusting.Remove(device);
+            }
+            else
+            {
+                _trusting.TryAdd(device, World.Now);
             }
         }
     }

@@ -8,11 +8,12 @@ namespace Bayou.Workloads.Mqtt;
 /// </summary>
 internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
 {
-    /// <summary>Further messages that are sent if some do not arrive, to tell a session that skips a few from one that gets none.</summary>
-    private const int Followers = 60;
+    /// <summary>So many further messages are sent at most, to tell a session that skips some from one that gets none.</summary>
+    private const int MostFollowers = 512;
 
     private readonly OrderedDictionary<Inbox, Destination> _twins = [];
     private readonly List<(Subscription Subscription, Device Device)> _sure = [];
+    private readonly Dictionary<Inbox, Message> _newest = [];
     private readonly List<Redialer> _lines = [];
 
     private World World => fleet.World;
@@ -46,12 +47,14 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
 
         await PublishAsync(publisher, _sure.Count);
         await World.WaitAsync(1);
-        if (_twins.Values.Any(static twin => !twin.IsSettled))
+        for (var count = 16; count <= MostFollowers && !_twins.All(twin => HasNewest(twin.Key)); count *= 2)
         {
-            await PublishAsync(publisher, Followers + _sure.Count);
+            await PublishAsync(publisher, count);
+            await World.WaitAsync(1);
         }
 
-        await Task.WhenAll(_twins.Values.Select(static twin => twin.DrainAsync()));
+        await World.EventuallyAsync(() => Task.FromResult(_twins.All(twin => twin.Value.IsSettled || HasNewest(twin.Key))));
+        _twins.Values.ToList().ForEach(static twin => twin.Close());
         _lines.ForEach(static line => line.Stop());
     }
 
@@ -68,14 +71,18 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             }
         }
 
-        twin.Circumstance = message => fleet[message].Site != backup.Copy ? null
-            : _twins.Any(other => SharesName(inbox, other.Key) && other.Value.HasArrived(message)) ? SharedGroup.TakenByNamesake
-            : twin.Invited.Any(later => later.SentAt > message.SentAt && twin.HasArrived(later)) ? "published after the restore, before others that arrive"
-            : "published after the restore";
+        // The message of another fleet has no post here.
+        twin.Circumstance = message => message.SentAt <= backup.EndedAt ? null
+            : twin.Invited.Contains(message) && twin.Invited.Any(later => later.SentAt > message.SentAt && twin.HasArrived(later))
+                ? "published after the restore, before others that arrive"
+                : "published after the restore";
     }
 
-    private static bool SharesName(Inbox one, Inbox other) => one != other && one.IsShared && other.IsShared
-        && one.Devices[0].Subscriptions.All[0].Filter.ShareName == other.Devices[0].Subscriptions.All[0].Filter.ShareName;
+    /// <summary>Whether the last new message that is owed has come, behind which no older one comes in a session.</summary>
+    private bool HasNewest(Inbox inbox) => _newest.GetValueOrDefault(inbox) is not { } newest || _twins[inbox].HasArrived(newest);
+
+    private bool HasNamesake(Subscription subscription) => subscription.Filter.ShareName is { } name && fleet.Devices
+        .SelectMany(static device => device.Subscriptions.All).Any(other => other.Filter.ShareName == name && other.Filter.Text != subscription.Filter.Text);
 
     private static bool Takes((Subscription Subscription, Device Device) sure, string topic) =>
         sure.Subscription.Filter.Matches(topic) && sure.Device.Denied?.Matches(topic) != true;
@@ -117,10 +124,11 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             var post = fleet.Issue(publisher.Name, backup.Copy, new MqttMessage(topic, [], Qos: 1));
             foreach (var sure in _sure.Where(sure => Takes(sure, topic)))
             {
-                // What a group loses while its members are away shows at the original site.
-                if (!sure.Device.Inbox.IsShared || _lines.Count > 1)
+                // What a group loses while its members are away, or to another filter with its name, shows at the original site.
+                if (!sure.Device.Inbox.IsShared || (_lines.Count > 1 && !HasNamesake(sure.Subscription)))
                 {
                     _twins[sure.Device.Inbox].Expect(post.Message);
+                    _newest[sure.Device.Inbox] = post.Message;
                 }
             }
 

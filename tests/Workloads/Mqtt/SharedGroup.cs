@@ -8,8 +8,6 @@ namespace Bayou.Workloads.Mqtt;
 /// </summary>
 internal sealed class SharedGroup
 {
-    public const string TakenByNamesake = "taken by another filter with its share name";
-
     /// <summary>A server learns within this time that a member has come or gone at another.</summary>
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
 
@@ -26,7 +24,7 @@ internal sealed class SharedGroup
 
     public Inbox Inbox { get; }
 
-    public IEnumerable<SharedGroup> Namesakes => _all.Where(other => other != this && other.Filter.ShareName == Filter.ShareName);
+    private IEnumerable<SharedGroup> Namesakes => _all.Where(other => other != this && other.Filter.ShareName == Filter.ShareName);
 
     private string? Explain(Message message)
     {
@@ -37,7 +35,7 @@ internal sealed class SharedGroup
         var staying = Inbox.Devices.Exists(member => member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
             && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
         var isTroubled = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
-        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message)) ? TakenByNamesake
+        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message)) ? "taken by another filter with its share name"
             : !staying ? "while no member is connected"
             : leaving.Count > 0 && !isTroubled ? $"while one member {WayOf(leaving[0].Ending)} and another stays"
             : isTroubled || !_fleet.WasSteady(_fleet.Site, from, to) ? "in a fault of servers or of their lines"

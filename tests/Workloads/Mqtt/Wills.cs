@@ -62,7 +62,8 @@ public sealed class Wills(Fleet fleet)
 
             if (connection.Ending == Ending.Goodbye)
             {
-                Report("comes after a goodbye", post.Message);
+                var isBusy = endedAt - connection.LastBusyAt < TimeSpan.FromMilliseconds(50);
+                Report(isBusy ? "comes after a goodbye, which the device sent behind other packets and then closed" : "comes after a goodbye", post.Message);
             }
             else if (connection.Ending != Ending.ByServer && seenAt < endedAt)
             {

@@ -145,6 +145,7 @@ public sealed class MqttClient(World world, string name)
             world.Ledger.Report("mqtt client: gets more than its Receive Maximum", $"{name} at {connection.Server} has {_late.Count} open.");
         }
 
+        connection.WasSlow |= IsHoldingAcks;
         HoldAcks(IsHoldingAcks);
     }
 
