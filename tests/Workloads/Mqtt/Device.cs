@@ -182,6 +182,11 @@ public sealed partial class Device
         if (connection.AcceptedAt is not null)
         {
             _fleet.Ledger.Count($"mqtt: connections that end {connection.Ending}");
+            if (connection.Reason == Reason.ServerBusy && Client.Open.Count == 0 && _fleet.IsSpared(connection.Server))
+            {
+                Report("mqtt device: is thrown out by a healthy server, while one other server has failed", connection);
+            }
+
             if (connection.Hello.SessionExpiry == 0)
             {
                 EndSession();

@@ -88,13 +88,13 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             Tell($"has put the permission to {right} back");
             if (isTypo)
             {
-                Forgive(right, from, connected);
+                ExcuseDenied(right, from, connected);
             }
         }
     }
 
     /// <summary>Excuses what the manual lets a missing permission remove.</summary>
-    private void Forgive(string right, TimeSpan from, List<Device> connected)
+    private void ExcuseDenied(string right, TimeSpan from, List<Device> connected)
     {
         if (right == "publish")
         {

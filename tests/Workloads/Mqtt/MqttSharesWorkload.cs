@@ -9,6 +9,14 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
 
     public override double Share => 0.2;
 
+    public override Task SetUpAsync()
+    {
+        _groups.FindAll(_ => Random.Chance(0.2)).ForEach(static group => group.AddProgram());
+        return base.SetUpAsync();
+    }
+
+    protected override void Forgive() => _groups.ForEach(static group => group.Forgive());
+
     protected override void AddDevices()
     {
         for (var count = Random.Next(1, 4); count > 0; count--)
@@ -47,7 +55,7 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
 
     private void AddMembers(SharedGroup group)
     {
-        for (var count = Random.Pick(1, 2, 2, 3); count > 0; count--)
+        for (var count = Random.Pick(1, 2, 2, 3, 3); count > 0; count--)
         {
             var member = AddDevice("member", Random.Pick<uint>(Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), inbox: group.Inbox);
             (member.Publishes, member.SubscribesAgain) = (false, Random.Chance(0.5));

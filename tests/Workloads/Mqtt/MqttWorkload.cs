@@ -20,7 +20,7 @@ public abstract class MqttWorkload(World world) : Workload(world)
 
     public override void Configure()
     {
-        Fleet = new Fleet(this, Random.Chance(0.6) ? World.Main : Random.Pick(World.Sites), Random.Pick(World.Accounts));
+        Fleet = new Fleet(this, Random.Chance(0.6) ? World.Sites.MaxBy(static site => site.Processes.Count)! : Random.Pick(World.Sites), Random.Pick(World.Accounts));
         MqttSite.TurnOn(this, Fleet.Site);
         Tell($"has its devices at {Fleet.Site} in {Fleet.Account}");
         AddDevices();
@@ -48,7 +48,7 @@ public abstract class MqttWorkload(World world) : Workload(world)
         Fleet.ReadyAt = World.Now + TimeSpan.FromSeconds(1);
         Fleet.Site.BackupBegins += OnBackupBegins;
         await World.WaitAsync(1);
-        await Task.WhenAll(PublishAsync(Random.Pick(0.08, 0.15, 0.4)), StirAsync(Random.Pick(0.7, 1.5, 4)));
+        await Task.WhenAll(PublishAsync(Random.Pick(0.08, 0.15, 0.4)), StirAsync(Random.Pick(0.5, 1, 3)), Fleet.Retained.WatchAsync());
         Fleet.Site.BackupBegins -= OnBackupBegins;
         Fleet.Devices.ForEach(static device => device.Client.HoldAcks(isHolding: false));
     }
@@ -56,13 +56,14 @@ public abstract class MqttWorkload(World world) : Workload(world)
     public override async Task SettleAsync()
     {
         await Task.WhenAll(Fleet.Devices.Select(SettleAsync));
+        await Fleet.Retained.AuditAsync();
 
         // One more message for each device, which a subscription that has been lost would miss.
         Fleet.Devices.ForEach(PublishAny);
         await Task.WhenAll(Fleet.Devices.Select(SettleAsync));
         Fleet.Devices.ForEach(static device => device.CheckPassing());
         Fleet.Wills.Check();
-        await Fleet.Retained.AuditAsync();
+        Forgive();
         await Task.WhenAll(Fleet.Devices.Select(static device => device.Inbox).Distinct().Select(static inbox => inbox.CloseExplainedAsync()));
     }
 
@@ -94,6 +95,11 @@ public abstract class MqttWorkload(World world) : Workload(world)
 
     /// <summary>The symptom of a device that will never be rid of its messages, where that shows before it is overdue; null for any other.</summary>
     protected virtual string? FindStuck(Device device) => null;
+
+    /// <summary>Excuses messages for reasons that show only afterwards. Nothing more is published.</summary>
+    protected virtual void Forgive()
+    {
+    }
 
     protected Device AddDevice(string role, uint sessionExpiry, Site? site = null, Inbox? inbox = null, Login? login = null)
     {
@@ -144,7 +150,7 @@ public abstract class MqttWorkload(World world) : Workload(world)
         while (await PauseAsync(pause))
         {
             var device = Random.Pick(Fleet.Devices);
-            var ((action, take), span) = (DrawAction(device), Random.Chance(0.6) ? Random.Seconds(0.0003, 0.005) : TimeSpan.Zero);
+            var ((action, take), span) = (DrawAction(device), Random.Chance(0.7) ? Random.Seconds(0.0002, 0.002) : TimeSpan.Zero);
             if (device.Client.Connection is not null && Step($"{device.Name} {action}"))
             {
                 var flurry = FlurryAsync(span > TimeSpan.Zero ? 5 : 0, span);

@@ -1,4 +1,5 @@
 using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
 
 namespace Bayou.Workloads.Mqtt;
@@ -13,6 +14,7 @@ internal sealed class SharedGroup
 
     private readonly Fleet _fleet;
     private readonly List<SharedGroup> _all;
+    private NatsClient? _program;
 
     public SharedGroup(Fleet fleet, MqttFilter filter, List<SharedGroup> all)
     {
@@ -26,13 +28,44 @@ internal sealed class SharedGroup
 
     private IEnumerable<SharedGroup> Namesakes => _all.Where(other => other != this && other.Filter.ShareName == Filter.ShareName);
 
+    /// <summary>Lets a NATS program join, for which the share name is a queue group.</summary>
+    public void AddProgram()
+    {
+        _program = _fleet.Workload.Connect(_fleet.Site, _fleet.Account.Owner, "queue");
+        _program.Subscribe(MqttFilter.SubjectOf(Filter.TopicFilter), OnReceived, Filter.ShareName);
+
+        void OnReceived(NatsMessage received)
+        {
+            if (_fleet.Find(received.Payload) is { } post && Filter.Matches(post.Topic))
+            {
+                Inbox.Owed.Allow(post.Message);
+            }
+
+            Inbox.Owed.Receive(received.Payload, $"as {_program.Name} at {_program.Server}");
+        }
+    }
+
+    /// <summary>Excuses what may have gone to a member that was unsubscribing, or to a NATS program that lost its connection.</summary>
+    public void Forgive()
+    {
+        var subscriptions = Inbox.Devices.SelectMany(static member => member.Subscriptions.All).ToList();
+        Inbox.Excuse("a member was unsubscribing", post => subscriptions.Exists(
+            one => one.LeavingAt <= post.Message.AcknowledgedAt + Moment && !(one.EndedAt < post.Message.SentAt - Moment)));
+        if (_program is not null)
+        {
+            Inbox.Excuse("core NATS repeats nothing", post => _program.Connections > 1
+                || !_fleet.WasSteady(_fleet.Site, post.Message.SentAt, (post.Message.AcknowledgedAt ?? _fleet.World.Now) + Moment));
+        }
+    }
+
     private string? Explain(Message message)
     {
         var (from, to) = (message.SentAt - Moment, (message.AcknowledgedAt ?? message.SentAt) + Moment);
         var rivals = Namesakes.Where(other => other.Filter.Matches(_fleet[message].Topic)).ToList();
         var connections = Inbox.Devices.SelectMany(static member => member.Line.Connections).Where(static one => one.AcceptedAt is not null).ToList();
         var leaving = connections.FindAll(one => one.EndedAt >= from && one.EndedAt <= to);
-        var staying = Inbox.Devices.Exists(member => member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
+        var staying = _program is not null || Inbox.Devices.Exists(member =>
+            member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
             && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
         var isTroubled = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
         return rivals.Exists(other => other.Inbox.Owed.HasArrived(message)) ? "taken by another filter with its share name"

@@ -3,24 +3,14 @@ namespace Bayou.Workloads.Sites;
 /// <summary>The times in which a process of a site was held, or the lines between its processes were faulty. Some promises hold only outside them.</summary>
 public sealed class Troubles
 {
-    private readonly List<(TimeSpan From, TimeSpan To)> _times = [];
-    private int _open;
+    private readonly List<TimeSpan> _beginnings = [];
+    private readonly List<TimeSpan> _ends = [];
 
-    public void Begin(TimeSpan now)
-    {
-        if (_open++ == 0)
-        {
-            _times.Add((now, TimeSpan.MaxValue));
-        }
-    }
+    public void Begin(TimeSpan now) => _beginnings.Add(now);
 
-    public void End(TimeSpan now)
-    {
-        if (--_open == 0)
-        {
-            _times[^1] = (_times[^1].From, now);
-        }
-    }
+    public void End(TimeSpan now) => _ends.Add(now);
 
-    public bool AreBetween(TimeSpan from, TimeSpan to) => _times.Exists(time => time.From <= to && time.To >= from);
+    public int CountBetween(TimeSpan from, TimeSpan to) => _beginnings.Count(time => time <= to) - _ends.Count(time => time < from);
+
+    public bool AreBetween(TimeSpan from, TimeSpan to) => CountBetween(from, to) > 0;
 }
