@@ -6,6 +6,7 @@
 #   ./test.sh extended                   the tests of single features that need processes of their own
 #   ./test.sh ci                         both of these with one build: all that must hold before a change lands
 #   ./test.sh long [part]                every test with a fresh seed, and what takes longer still; one of LONG_PARTS, or all in turn
+#   ./test.sh coverage [seeds]           the lines of the server that simulated worlds reach, by folder
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
 set -uo pipefail
 cd "$(dirname "$0")"
@@ -485,6 +486,29 @@ long() {
   done
 }
 
+# The lines of a report in the format of lcov, for each folder of a project, for each top folder, and for all.
+lines_by_folder() {
+  awk -F '[:,]' -v root="$PWD/" '
+    /^SF:/ {
+      count = split(substr($0, length(root) + 4), parts, "/")
+      depth = parts[1] ~ /^Grains/ ? 2 : 3
+      top = parts[1]
+      folder = top
+      for (i = 2; i <= depth && i < count; i++) folder = folder "/" parts[i]
+    }
+    /^DA:/ { for (i = split(folder " " top "/** **", names, " "); i > 0; i--) { all[names[i]]++; hit[names[i]] += $3 > 0 } }
+    END { for (name in all) printf "%-40s %6d of %6d %3.0f %%\n", name, hit[name], all[name], 100 * hit[name] / all[name] }' "$1" | LC_ALL=C sort
+}
+
+# coverage [seeds]. Generated code is left out, and so are the importers and PostgreSQL, which run in no simulated world.
+coverage() {
+  check "Build" build tests/Worlds || finish
+  check "Worlds with coverlet" dotnet msbuild tests/Worlds -t:Cover -v:minimal -p:Configuration="$CONFIGURATION" -p:BuildProjectReferences=false \
+    -p:Seeds="${1:-$WORLD_SEEDS}" -p:SingleHit=true -p:CoverletOutputFormat=lcov -p:CoverletOutput="$WORK/lines.info" -p:ExcludeByFile='**/obj/**' \
+    -p:Include='[Bayou.Gateway*]*%2c[Bayou.Grains*]*%2c[Bayou.Links]*%2c[Bayou.Raft]*%2c[Bayou.Records]*%2c[Bayou.Replication]*%2c[Bayou.Storage]*' || finish
+  lines_by_folder "$WORK/lines.info"
+}
+
 # one_suite <suite> [class] [option...]. What is named is run whatever its stage; a whole suite is run without its long tests.
 one_suite() {
   local name=$1
@@ -504,10 +528,10 @@ if ! has dotnet; then
   exit 1
 fi
 case "$STAGE" in
-  quick | all | extended | ci | long) "$STAGE" "${@:2}" ;;
+  quick | all | extended | ci | long | coverage) "$STAGE" "${@:2}" ;;
   *)
     if [[ ! -f "tests/$STAGE/$STAGE.csproj" ]]; then
-      printf 'There is no suite %s. Allowed: quick, all, extended, ci, long, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
+      printf 'There is no suite %s. Allowed: quick, all, extended, ci, long, coverage, %s\n' "$STAGE" "$(suites | paste -sd, - | sed 's/,/, /g')"
       exit 1
     fi
     one_suite "$@"
