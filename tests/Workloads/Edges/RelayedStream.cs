@@ -1,0 +1,94 @@
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Edges;
+
+/// <summary>A stream that gets its messages from an outbox or another stream, some time after their publishers have the ack.</summary>
+internal sealed class RelayedStream(Workload workload, Site site, Account account, string name, Destination destination)
+{
+    private readonly List<(TimeSpan AskedAt, TimeSpan AnsweredAt, long Last)> _looks = [];
+    private readonly Dictionary<Message, long> _sequences = [];
+
+    public Site Site => site;
+
+    public string Name => name;
+
+    public Destination Destination => destination;
+
+    /// <summary>A client at its site.</summary>
+    public JetStreamClient Owner { get; } = workload.ConnectJetStream(site, account.Owner, "owner");
+
+    /// <summary>Its messages as far as they have been read.</summary>
+    public List<StoredMessage> Stored { get; } = [];
+
+    private World World => workload.World;
+
+    /// <summary>Notes now and then how far it has come, which tells what a backup must have.</summary>
+    public async Task WatchAsync()
+    {
+        while (await workload.PauseAsync(3))
+        {
+            var askedAt = World.Now;
+            if ((long?)(await Owner.CallAsync($"STREAM.INFO.{name}"))["state"]?["last_seq"] is { } last)
+            {
+                _looks.Add((askedAt, World.Now, last));
+            }
+        }
+    }
+
+    /// <summary>Reads until all that is owed is there, or overdue.</summary>
+    public Task<bool> AwaitOwedAsync() => World.EventuallyAsync(async () =>
+    {
+        await ReadOnAsync();
+        return destination.Missing.All(_sequences.ContainsKey);
+    });
+
+    public async Task ReadOnAsync()
+    {
+        foreach (var stored in await Owner.ReadAsync(name, Stored.Count == 0 ? 1 : Stored[^1].Sequence + 1))
+        {
+            Stored.Add(stored);
+            if (World.Ledger.Find(stored.Payload) is { } message)
+            {
+                _sequences.TryAdd(message, stored.Sequence);
+            }
+        }
+    }
+
+    /// <summary>Holds what has been read against the ledger.</summary>
+    public void Judge()
+    {
+        foreach (var stored in Stored)
+        {
+            if (destination.Receive(stored.Payload, $"at sequence {stored.Sequence}") is { } message && message.Subject != stored.Subject)
+            {
+                destination.Report("has another subject", message);
+            }
+        }
+
+        destination.Close();
+    }
+
+    /// <summary>Whether a message came only after a time, so that the place before it must have had it until then.</summary>
+    public bool HasComeAfter(Message message, TimeSpan time) =>
+        _sequences.TryGetValue(message, out var sequence) && _looks.Exists(look => look.AskedAt > time && look.Last < sequence);
+
+    public async Task CheckRestoredAsync(RestoredBackup backup)
+    {
+        if (backup.Original == site)
+        {
+            var had = _looks.Where(look => look.AnsweredAt <= backup.BegunAt).Select(static look => look.Last).DefaultIfEmpty().Max();
+            await CheckRestoredAsync(backup, name, destination.InBackup(backup), message => _sequences.GetValueOrDefault(message, long.MaxValue) <= had);
+        }
+    }
+
+    /// <summary>Reads a stream of a restored backup, which owes only some of the messages that were acknowledged before it.</summary>
+    public async Task CheckRestoredAsync(RestoredBackup backup, string stream, Destination twin, Func<Message, bool> isOwed)
+    {
+        twin.Missing.Where(message => !isOwed(message)).ToList().ForEach(message => twin.Excuse(message, "it may have been at another site then"));
+        var auditor = workload.ConnectJetStream(backup.Copy, account.Owner, "auditor");
+        await auditor.ReadIntoAsync(stream, twin);
+        await auditor.Nats.CloseAsync();
+    }
+}

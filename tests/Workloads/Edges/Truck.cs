@@ -1,0 +1,263 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Edges;
+
+/// <summary>A leaf with <c>forward</c>, its devices, and the operator who looks after its outbox.</summary>
+internal sealed class Truck
+{
+    /// <summary>A header of the devices, which must reach the hub.</summary>
+    public const string NameHeader = "Trip";
+
+    private const int UsualMaxPayload = 1 << 20;
+    private const int RoomForHeaders = 100;
+    private const int MostClosures = 5;
+
+    /// <summary>The usual duplicate window, and some seconds for clocks that jump.</summary>
+    private static readonly TimeSpan Forgotten = TimeSpan.FromSeconds(125);
+
+    private readonly Workload _workload;
+    private readonly Account _account;
+    private readonly JsonObject _forward;
+    private readonly string[] _subjects;
+    private readonly string _outbox;
+    private readonly int _replicas;
+    private readonly bool _isEdited;
+    private readonly bool _hasCamera;
+    private readonly HashSet<Message> _withUsedIds = [];
+    private readonly Destination _waiting;
+    private RelayedStream _hub = null!;
+    private JetStreamClient _owner = null!;
+    private string[] _forwarded;
+    private string _lastProblem = "";
+    private int _closures;
+
+    public Truck(Workload workload, Site site, Account account)
+    {
+        (_workload, Site, _account) = (workload, site, account);
+        _forwarded = _subjects = [$"trips.{site}.position.*", $"trips.{site}.photo", $"trips.{site}.debug.>"];
+        (_isEdited, _hasCamera, _replicas) = (Random.Chance(0.45), Random.Chance(0.4), Math.Min(3, site.Servers.Count));
+        _forward = new JsonObject { ["subjects"] = _subjects.ToJson() };
+        AddAtTimes(0.6, "max_in_flight", Random.Pick(1, 1, 2, 7, 1000));
+        AddAtTimes(0.8, "max_bytes", Random.Pick(_hasCamera ? 3_000_000 : 5_000, 30_000_000, 30_000_000));
+        AddAtTimes(0.2, "replicas", _replicas);
+        AddAtTimes(0.2, "name", "trips");
+        _outbox = _forward["name"] is { } name ? $"$FORWARD_{name}" : "$FORWARD";
+        _waiting = Ledger.Open("outbox", $"{_outbox} of {site}", account, Promise.AtLeastOnce);
+        site.RemoteOf(account)["forward"] = _forward;
+        site.Processes.ForEach(server => server.Logged += ReadLog);
+        workload.Tell($"gives {site} the forward {_forward.ToJsonString()}");
+
+        void AddAtTimes(double share, string key, JsonNode value)
+        {
+            if (Random.Chance(share))
+            {
+                _forward[key] = value;
+            }
+        }
+    }
+
+    private enum Ids
+    {
+        None,
+        Unique,
+        UsedAgain,
+    }
+
+    public Site Site { get; }
+
+    private World World => _workload.World;
+
+    private Ledger Ledger => _workload.Ledger;
+
+    private Random Random => _workload.Random;
+
+    private string PhotoSubject => _subjects[1];
+
+    public bool HasUsedId(Message message) => _withUsedIds.Contains(message);
+
+    /// <summary>Order is promised with one message in flight, and only while no message can go to the hub directly.</summary>
+    public string OrderKeyOf(Message message) => (int?)_forward["max_in_flight"] == 1 && !_isEdited ? message.Publisher : message.Name;
+
+    public async Task SetUpAsync(RelayedStream hub)
+    {
+        (_hub, _owner) = (hub, _workload.ConnectJetStream(Site, _account.Owner, "mechanic"));
+        await _owner.InsistAsync($"STREAM.INFO.{_outbox}", isAlsoPassing: static answer => !answer.IsSuccess);
+    }
+
+    public Task RunAsync()
+    {
+        var ids = World.Slowness > 1 ? Ids.UsedAgain : Ids.Unique;
+        var largest = (Site.Settings["max_payload"] is JsonValue set && set.TryGetValue(out int bytes) ? bytes : UsualMaxPayload) - RoomForHeaders;
+        return Task.WhenAll(
+            EditAsync(),
+            DriveAsync(Random.Pick(Ids.None, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
+            DriveAsync(Random.Pick(Ids.None, Ids.Unique), 1, () => (DrawSubject(), Random.Size(1, 1000))),
+            _hasCamera
+                ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 4, () => (PhotoSubject, Random.Pick(Random.Size(1, largest), largest - Random.Size(1, largest))))
+                : Task.CompletedTask);
+
+        string DrawSubject() => Random.Pick(_forwarded.Except([PhotoSubject]).DefaultIfEmpty(PhotoSubject).ToList())
+            .Replace("*", $"{Random.Next(3)}", StringComparison.Ordinal).Replace(">", "engine.oil", StringComparison.Ordinal);
+    }
+
+    /// <summary>Waits until the outbox is empty. If it stands, says why, and helps it on where an operator could.</summary>
+    public async Task SettleAsync()
+    {
+        if (!await EmptiesAsync() && await ReadWaitingAsync() is [var first, ..] && !Array.Exists(_forwarded, subject => Covers(subject, first.Subject)))
+        {
+            Ledger.Report("outbox: stands for good, at a message whose subject a reload has taken out of forward", $"{Site}: {_lastProblem}", first);
+            SetSubjects(_subjects);
+            await EmptiesAsync();
+        }
+
+        if (await ReadWaitingAsync() is [var oldest, ..] left)
+        {
+            Ledger.Report("outbox: stands for good", $"{Site} has {left.Count} messages: {_lastProblem}", oldest);
+            left.ForEach(message => _hub.Destination.Excuse(message, "it is still in the outbox"));
+        }
+
+        var replicas = (int)(await _owner.RequireAsync($"STREAM.INFO.{_outbox}"))["config"]!["num_replicas"]!;
+        if (replicas < Math.Min(_replicas, Site.Servers.Count))
+        {
+            Ledger.Report("outbox: has fewer replicas than the manual says", $"{_outbox} of {Site} has {replicas}, and there are {Site.Servers.Count} servers");
+        }
+
+        // The hub's stream says what is lost; this destination is for backups.
+        _waiting.Waive();
+    }
+
+    public Task CheckRestoredAsync(RestoredBackup backup) => backup.Original == Site
+        ? _hub.CheckRestoredAsync(backup, _outbox, _waiting.InBackup(backup), message => _hub.HasComeAfter(message, backup.EndedAt) && !HasUsedId(message))
+        : Task.CompletedTask;
+
+    private static bool Covers(string filter, string subject) => subject.StartsWith(filter.TrimEnd('*', '>'), StringComparison.Ordinal);
+
+    private Task<bool> EmptiesAsync() =>
+        World.EventuallyAsync(async () => (long?)(await _owner.CallAsync($"STREAM.INFO.{_outbox}"))["state"]?["messages"] == 0);
+
+    private async Task<List<Message>> ReadWaitingAsync() => [.. (await _owner.ReadAsync(_outbox)).Select(one => Ledger.Find(one.Payload)).OfType<Message>()];
+
+    private async Task DriveAsync(Ids ids, double pause, Func<(string Subject, int Size)> draw)
+    {
+        var (device, used) = (_workload.Connect(Site, _account.Owner, "device"), new List<(string Id, TimeSpan At)>());
+        while (await _workload.PauseAsync(pause))
+        {
+            var (subject, size) = draw();
+            var message = Ledger.Issue(device.Name, _account, subject, size);
+            var id = ids == Ids.None ? null : message.Name;
+            if (ids == Ids.UsedAgain && used.FindLastIndex(one => World.Now - one.At > Forgotten) is >= 0 and var place && Random.Chance(0.5))
+            {
+                id = used[place].Id;
+                used.RemoveAt(place);
+                _withUsedIds.Add(message);
+                message.Note(device.Name, $"gives it the id {id}");
+            }
+
+            if (await PublishAsync(device, message, id) && id is not null)
+            {
+                used.Add((id, World.Now));
+            }
+        }
+    }
+
+    /// <summary>Returns whether the outbox has stored it at the first try.</summary>
+    private async Task<bool> PublishAsync(NatsClient device, Message message, string? id)
+    {
+        Headers headers = [(NameHeader, message.Name)];
+        headers.AddRange(id is null ? [] : [(JetStreamClient.MessageId, id)]);
+        headers.AddRange(Random.Chance(0.1) ? [("Nats-Expected-Stream", _outbox)] : []);
+        _hub.Destination.Allow(message);
+        _waiting.Allow(message);
+        var answer = new ApiAnswer(await device.RequestAsync(message.Subject, message.Payload, headers));
+        var isInDoubt = answer.IsLost;
+        if (isInDoubt && id is not null)
+        {
+            if (World.Slowness > 1)
+            {
+                // The first try may be held up for longer than the window.
+                _hub.Destination.AllowRepeat(message);
+            }
+
+            answer = new ApiAnswer(await device.RequestAsync(message.Subject, message.Payload, headers));
+        }
+
+        // Around a reload the hub or another leaf may answer in place of the outbox.
+        if (answer.IsSuccess && (string?)answer["stream"] == _outbox)
+        {
+            _hub.Destination.Expect(message);
+            _waiting.Expect(message);
+            message.Acknowledge($"{answer} at {device.Server}");
+            Ledger.Count(message.Payload.Length > 100_000 ? "forwarding: large messages" : "forwarding: small messages");
+            Ledger.Count("forwarding: ids used again", HasUsedId(message) ? 1 : 0);
+            return !isInDoubt;
+        }
+
+        if (isInDoubt || _isEdited)
+        {
+            message.Note(device.Name, $"gives it up in doubt: {answer}");
+        }
+        else
+        {
+            message.Refuse($"{answer}");
+        }
+
+        return false;
+    }
+
+    private async Task EditAsync()
+    {
+        var remote = Site.RemoteOf(_account);
+        while (_isEdited && await _workload.PauseAsync(7))
+        {
+            var (left, isRemoved, outage) = (Random.Pick(_subjects), Random.Chance(0.15), Random.Seconds(0.1, 5));
+            var subjects = _forwarded.Contains(left) && _forwarded.Length > 1 ? [.. _forwarded.Except([left])] : _subjects;
+            if (isRemoved && _workload.Step($"removes the forward of {Site} for {outage.TotalSeconds:F2} s"))
+            {
+                remote.Remove("forward");
+                Site.Reload();
+                await World.WaitAsync(outage, World.StormEnded);
+                remote["forward"] = _forward;
+                Site.Reload();
+            }
+            else if (!isRemoved && _workload.Step($"has {Site} forward {string.Join(", ", subjects)}"))
+            {
+                SetSubjects(subjects);
+            }
+        }
+    }
+
+    private void SetSubjects(string[] subjects)
+    {
+        (_forwarded, _forward["subjects"]) = (subjects, subjects.ToJson());
+        Site.Reload();
+        Ledger.Count("forwarding: reloads");
+    }
+
+    private void ReadLog(string line)
+    {
+        _lastProblem = line.Contains("stands, retrying", StringComparison.Ordinal) ? line : _lastProblem;
+        if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures == MostClosures)
+        {
+            Ledger.Report("outbox: closes the leaf's connection again and again for max_payload, after a large message within it", $"{Site}: {line}");
+            _workload.Detach(CoverPhotoAsync());
+        }
+    }
+
+    /// <summary>Puts a small message behind the last photo at the hub. Or the closed connections would starve all other workloads of the account.</summary>
+    private async Task CoverPhotoAsync()
+    {
+        var message = Ledger.Issue(_hub.Owner.Name, _account, PhotoSubject);
+        _hub.Destination.Allow(message);
+        Headers headers = [(NameHeader, message.Name), (JetStreamClient.MessageId, message.Name)];
+        await World.EventuallyAsync(async () =>
+        {
+            var answer = new ApiAnswer(await _hub.Owner.Nats.RequestAsync(PhotoSubject, message.Payload, headers));
+            return answer.IsSuccess && (string?)answer["stream"] == _hub.Name;
+        });
+        _closures = 0;
+    }
+}
