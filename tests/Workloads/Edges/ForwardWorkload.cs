@@ -5,7 +5,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Edges;
 
-/// <summary>Leaves that store messages and forward them to a stream of the hub, which may be full at times, and may not be the only one on its subjects.</summary>
+/// <summary>Leaves that store messages and forward them to a stream of the hub, which may be full at times, and may share its subjects.</summary>
 public sealed class ForwardWorkload(World world) : Workload(world)
 {
     private const string Stream = "TRIPS";

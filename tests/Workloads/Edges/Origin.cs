@@ -89,7 +89,8 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
         if (!await AwaitStateAsync(static state => (long)state["messages"]! == 0))
         {
             var consumers = await _client.CallAsync($"CONSUMER.NAMES.{name}");
-            workload.Ledger.Report($"origin: keeps messages that a copy should have taken{(circumstance is null ? "" : $", {circumstance}")}", $"{this}: {consumers}");
+            const string Symptom = "origin: keeps messages that a copy should have taken";
+            workload.Ledger.Report(circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this}: {consumers}");
         }
     }
 

@@ -5,7 +5,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Edges;
 
-/// <summary>A stream that the clients of all regions use, with a mirror or source in one of them. It moves under traffic, and moves are cancelled and killed.</summary>
+/// <summary>A stream that the clients of all regions use, with a mirror or source in one of them. It moves under traffic and kills.</summary>
 public sealed class RegionsWorkload(World world) : Workload(world)
 {
     private const string Stream = "PARCELS";

@@ -4,7 +4,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Edges;
 
-/// <summary>Leaves that mirror the prices of a centre, which sources their sales. The streams have any retention, and the operator adds and removes sources.</summary>
+/// <summary>Leaves that mirror the prices of a centre, which sources their sales. Streams have any retention, and sources come and go.</summary>
 public sealed class ShopsWorkload(World world) : Workload(world)
 {
     private const string AllSales = "ALL_SALES";

@@ -96,9 +96,9 @@ internal sealed class Truck
             EditAsync(),
             DriveAsync(Random.Pick(Ids.None, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
             DriveAsync(Random.Pick(Ids.None, Ids.Unique), 1, () => (DrawSubject(), Random.Size(1, 1000))),
-            _hasCamera
-                ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 4, () => (PhotoSubject, Random.Pick(Random.Size(1, largest), largest - Random.Size(1, largest))))
-                : Task.CompletedTask);
+            _hasCamera ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 4, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
+
+        int DrawPhotoSize() => Random.Chance(0.5) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
 
         string DrawSubject() => Random.Pick(_forwarded.Except([PhotoSubject]).DefaultIfEmpty(PhotoSubject).ToList())
             .Replace("*", $"{Random.Next(3)}", StringComparison.Ordinal).Replace(">", "engine.oil", StringComparison.Ordinal);

@@ -119,6 +119,9 @@ public sealed class Destination
         }
     }
 
+    /// <summary>Closes it without a verdict, as a stop on the way to another destination, which only backups must account for.</summary>
+    public void Waive() => _isClosed = true;
+
     /// <summary>
     /// Opens the twin of this destination in a restored backup. It is owed what was acknowledged before the backup began, and was neither finished nor
     /// excused when that ended.

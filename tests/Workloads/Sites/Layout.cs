@@ -91,7 +91,7 @@ internal sealed class Layout(World world, Random random)
         return server;
     }
 
-    /// <summary>Makes the lines between sites long. They always are where leaves and regions form a ring, in which a message that circles costs less then.</summary>
+    /// <summary>Makes the lines between sites long. In a ring of leaves and regions they always are, so that a message that circles costs little.</summary>
     private void SetApart()
     {
         var isRing = world.Leaves.Exists(static leaf => leaf.SpansRegions);
