@@ -1,0 +1,204 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Operators;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Accounts;
+
+/// <summary>
+/// Two accounts that use the same subjects and share some as streams and services, with users who may publish and hear only a part. Nothing reaches a user or a
+/// stream without the right, and after the faults all arrives that has it. The operator takes an import away and puts it back.
+/// </summary>
+public sealed class SharingWorkload(World world) : Workload(world)
+{
+    private const string Stream = "SHARED";
+
+    private static readonly string[] Topics = ["news", "prices", "own", "ask"];
+    private static readonly string[] Patterns =
+        ["share.>", "share.*.1", "share.news.*", "share.prices.>", "share.own.*", "share.ask.*", "taken.>", "taken.*.*.2"];
+
+    private readonly List<Member> _members = [];
+    private readonly List<Listener> _listeners = [];
+    private readonly List<Import> _imports = [];
+    private ExportedSites _sites = null!;
+    private Destination _stored = null!;
+
+    /// <summary>Whether all processes are known to have the imports as they are now.</summary>
+    private bool _isSettled;
+
+    public override bool Fits => World.HasAccounts;
+
+    public override double Share => 0.3;
+
+    public override void Configure()
+    {
+        _sites = new ExportedSites(World, Random);
+        _imports.AddRange(Topics[..2].Select(topic => new Import("stream", topic, Random.Next(3))));
+        _imports.Add(new Import("service", "ask", Form: 0));
+        foreach (var import in _imports)
+        {
+            var export = Random.Chance(0.5) ? new JsonObject { ["accounts"] = new JsonArray(_sites.Importer.Name) } : [];
+            export.Merge(import.Kind == "service" ? new JsonObject { ["response_type"] = Random.Pick("singleton", "stream", "chunked") } : []);
+            _sites.Share(import.Kind, import.Subject, export, import.Keys);
+        }
+
+        foreach (var (number, account) in World.Accounts.Concat(World.Accounts).Concat(World.Accounts).Index())
+        {
+            var (publish, subscribe) = number < 2 ? (new Rights([], []), new Rights([], [])) : (Rights.Draw(Random, Patterns), Rights.Draw(Random, Patterns));
+            var login = account.AddUser($"sharer{number}", new JsonObject { ["publish"] = publish.ToJson(), ["subscribe"] = subscribe.ToJson() });
+            _members.Add(new Member(login, publish, subscribe));
+        }
+    }
+
+    public override async Task SetUpAsync()
+    {
+        Tell($"shares {string.Join(", ", _imports.Select(static import => $"{import.Subject} {import.Keys.ToJsonString()}"))} {_sites}");
+        foreach (var member in _members)
+        {
+            member.Client = Connect(Random.Pick(_sites.All), member.Login, "member");
+            Tell($"{member.Client.Name} of {member.Login.Account} may publish {member.Publish} and subscribe {member.Subscribe}");
+            foreach (var pattern in Patterns.Where(pattern => Random.Chance(0.3) || (member.Subscribe.Allow.Count == 0 && pattern is "share.>" or "taken.>")))
+            {
+                Listen(member, pattern, Random.Chance(0.3) ? $"group{_listeners.Count}" : null);
+            }
+        }
+
+        _stored = Ledger.Open("stream of imports", Stream, _sites.Importer, Promise.Once);
+        await ConnectJetStream(_sites.Home, _sites.Importer.Owner, "owner").CreateStreamAsync(new JsonObject
+        {
+            ["name"] = Stream,
+            ["subjects"] = new JsonArray("taken.>"),
+            ["num_replicas"] = _sites.Home.Replicas,
+            ["placement"] = _sites.Home.Placement,
+        });
+    }
+
+    public override Task RunAsync() => Task.WhenAll(TalkAsync(), OperateAsync());
+
+    public override async Task SettleAsync()
+    {
+        foreach (var site in _sites.All)
+        {
+            await new SiteOperator(this, site).ReloadEachAsync();
+        }
+
+        await World.WaitAsync(3);
+        _isSettled = true;
+        foreach (var (member, topic) in _members.SelectMany(static member => Topics.Select(topic => (member, topic))))
+        {
+            await ProbeAsync(member, $"share.{topic}.{Random.Next(3)}");
+        }
+
+        await ConnectJetStream(_sites.Home, _sites.Importer.Owner, "auditor").ReadIntoAsync(Stream, _stored);
+    }
+
+    private void Listen(Member member, string pattern, string? queue)
+    {
+        var heard = Ledger.Open("subscriber with permissions", $"{member.Client.Name} on {pattern}", member.Login.Account, Promise.Once);
+        _listeners.Add(new Listener(member, pattern, heard));
+        member.Client.Subscribe(pattern, message => heard.Receive(message.Payload, $"as {message.Subject}"), queue);
+    }
+
+    private async Task TalkAsync()
+    {
+        while (await PauseAsync(0.2))
+        {
+            Publish(Random.Pick(_members), $"share.{Random.Pick(Topics)}.{Random.Next(3)}");
+        }
+    }
+
+    private async Task OperateAsync()
+    {
+        var isBusy = Random.Chance(0.6);
+        while (isBusy && await PauseAsync(6))
+        {
+            var import = Random.Pick(_imports);
+            if (Step($"{(import.IsOn ? "removes" : "puts back")} the import of {import.Subject}, and reloads"))
+            {
+                import.IsOn = !import.IsOn;
+                _sites.RemoveImport(import.Kind, import.Subject);
+                if (import.IsOn)
+                {
+                    _sites.Import(import.Kind, import.Subject, import.Keys);
+                }
+
+                _sites.All.SelectMany(static site => site.Processes).Where(static server => !server.IsHeld).ToList().ForEach(static server => server.Reload());
+            }
+        }
+    }
+
+    /// <summary>Publishes a message, and returns the subscriptions that have the right to it.</summary>
+    private (Message Message, List<Destination> Hearers) Publish(Member member, string subject)
+    {
+        var message = Ledger.Issue(member.Client.Name, member.Login.Account, subject, Random.Size(1, 500));
+        List<(Account Account, string Subject)> places = member.Publish.Permit(subject) ? [(member.Login.Account, subject)] : [];
+        if (places.Count > 0 && _imports.Find(import => Rights.Covers(import.Subject, subject) && (import.IsOn || !_isSettled)) is { } import
+            && member.Login.Account == (import.Kind == "stream" ? _sites.Exporter : _sites.Importer))
+        {
+            places.Add((import.Kind == "stream" ? _sites.Importer : _sites.Exporter, import.Rename(subject)));
+            message.SharedWith.Add(places[1].Account);
+        }
+
+        var hearers = _listeners.FindAll(listener => places.Exists(place => listener.Hears(place.Account, place.Subject))).ConvertAll(static one => one.Heard);
+        hearers.ForEach(hearer => hearer.Allow(message));
+        if (places.Exists(static place => Rights.Covers("taken.>", place.Subject)))
+        {
+            _stored.Allow(message);
+        }
+
+        member.Client.Publish(subject, message.Payload);
+        return (message, hearers);
+    }
+
+    /// <summary>Core messages may be lost while lines come back, so it publishes until each subscription with the right has got one.</summary>
+    private async Task ProbeAsync(Member member, string subject)
+    {
+        var sent = new List<Message>();
+        var deaf = new List<Destination>();
+        await World.EventuallyAsync(async () =>
+        {
+            (var message, deaf) = Publish(member, subject);
+            sent.Add(message);
+            await World.WaitAsync(Math.Min(2, 0.05 * sent.Count));
+            deaf.RemoveAll(hearer => sent.Exists(hearer.HasArrived));
+            return deaf.Count == 0;
+        });
+        deaf.ForEach(hearer => hearer.Report("never gets what it has the right to", sent[^1]));
+    }
+
+    private sealed record Member(Login Login, Rights Publish, Rights Subscribe)
+    {
+        public NatsClient Client { get; set; } = null!;
+    }
+
+    private sealed record Listener(Member Member, string Pattern, Destination Heard)
+    {
+        /// <summary>A subscription must be allowed as a whole, and what is denied is filtered out of it.</summary>
+        public bool Hears(Account account, string subject) =>
+            account == Member.Login.Account && Rights.Covers(Pattern, subject) && Member.Subscribe.Permit(Pattern) && Member.Subscribe.Permit(subject);
+    }
+
+    /// <summary>An import under its own subject, behind a prefix, or under another subject.</summary>
+    private sealed record Import(string Kind, string Topic, int Form)
+    {
+        public bool IsOn { get; set; } = true;
+
+        public string Subject => $"share.{Topic}.*";
+
+        public JsonObject Keys => Form switch
+        {
+            1 => new JsonObject { ["prefix"] = "taken" },
+            2 => new JsonObject { ["to"] = $"taken.as.{Topic}.$1" },
+            _ => [],
+        };
+
+        public string Rename(string subject) => Form switch
+        {
+            1 => $"taken.{subject}",
+            2 => $"taken.as.{Topic}.{subject.Split('.')[^1]}",
+            _ => subject,
+        };
+    }
+}

@@ -1,0 +1,140 @@
+using Bayou.Workloads.Clients.JetStream;
+
+namespace Bayou.Workloads.Jobs;
+
+/// <summary>
+/// One look at the queue and the letters, after the faults. Each acknowledged job is done, or is a letter, or a request or limit has removed it, or it waits in
+/// the queue for a reason that the manual gives.
+/// </summary>
+internal sealed class JobAudit
+{
+    /// <summary>With so many letters that are not stored, or that their keys wait for, a consumer delivers nothing new.</summary>
+    public const int MostWaitingLetters = 1024;
+
+    private readonly JobQueue _queue;
+    private readonly LetterBox _box;
+    private readonly StreamView _letterView;
+    private readonly HashSet<(Job? Job, string? Consumer)> _letters;
+    private readonly List<Job> _stored;
+    private readonly HashSet<Job> _isStored;
+
+    private JobAudit(JobQueue queue, LetterBox box, List<StoredMessage> stored, StreamView letters)
+    {
+        (_queue, _box, _letterView) = (queue, box, letters);
+        _letters = [.. letters.Messages.Select(letter => (queue.Find(letter.Payload), letter.Headers[LetterBox.ConsumerHeader]))];
+        _stored = [.. stored.Select(message => queue.Find(message.Payload)).OfType<Job>()];
+        _isStored = [.. _stored];
+    }
+
+    /// <summary>Reads the queue first, so that a job which becomes a letter meanwhile is seen at least once.</summary>
+    public static async Task<JobAudit> TakeAsync(JobQueue queue, LetterBox box, StreamView jobs, StreamView letters)
+    {
+        var stored = await jobs.LookAsync();
+        await letters.LookAsync();
+        return new JobAudit(queue, box, stored, letters);
+    }
+
+    public bool IsStored(Job job) => _isStored.Contains(job);
+
+    /// <summary>The acknowledged jobs of a consumer that are no letters, and were not finished by a time.</summary>
+    public IEnumerable<Job> FindOpen(Crew crew, TimeSpan by) => _queue.Jobs.Where(job => job.Sequence > 0 && crew.Wants(job) && !_queue.TeamOf(crew).Exists(
+        one => one.Of(job).DoneAt <= by || _letters.Contains((job, one.Name)) || (!one.HasLetters && one.MayHaveGivenUp(job, by))));
+
+    /// <summary>Whether a request or a limit may have removed the letter of a job by a time.</summary>
+    public bool MayHaveLostLetter(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(
+        one => one.Of(job).LetterRemovableAt <= by || ((_box.IsInDoubt || _box.DropsOldLetters) && one.MayHaveGivenUp(job, by)));
+
+    /// <summary>Whether a job may be gone by a time. A letter has escaped the limits of the queue, and stays safe from them when it is sent again.</summary>
+    public bool IsExcused(Crew crew, Job job, TimeSpan by) =>
+        job.RemovableAt <= by || MayHaveLostLetter(crew, job, by) || (!WasResent(crew, job, by) && _queue.MayHaveDropped(job));
+
+    /// <summary>Names what a job that is gone had gone through by a time; null for nothing special.</summary>
+    public string? ExplainLoss(Crew crew, Job job, TimeSpan by) =>
+        WasResent(crew, job, by) && _queue.DropsOldJobs ? "after its letter was sent again to a stream that drops old messages"
+        : _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, absence.Until)))
+            ? "given up before a restore of the stream for letters was over"
+        : null;
+
+    /// <summary>The symptoms of all jobs that are not accounted for now.</summary>
+    public List<(string Symptom, Crew Crew, Job Job)> FindComplaints(TimeSpan now) =>
+        [.. _queue.Crews.SelectMany(crew => Judge(crew, now).Select(complaint => (complaint.Symptom, crew, complaint.Job)))];
+
+    private static string Join(string anomaly, string? circumstance) => circumstance is null ? $"job: {anomaly}" : $"job: {anomaly}, {circumstance}";
+
+    private bool WasResent(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(one => one.Of(job).ResentAt <= by);
+
+    private IEnumerable<(string Symptom, Job Job)> Judge(Crew crew, TimeSpan now)
+    {
+        var mine = _stored.FindAll(job => crew.HasWanted(job) && (crew.Of(job).Confirmed is null || job.IsCopied || crew.WasReset || _queue.HasCopies));
+        var givenUp = mine.FindAll(job => crew.HasLetters && crew.MayHaveGivenUp(job, now));
+        var refused = givenUp.FindAll(job => LetterBox.MayRefuse(_letterView, job)).ToHashSet();
+        var parked = givenUp.FindAll(job => crew.MayWait && (_letters.Contains((job, crew.Name)) || MayHaveLostLetter(crew, job, now)));
+        var putOff = mine.FindAll(job => crew.Of(job) is { IsPutOff: true, Confirmed: null });
+        var waits = new Waits(crew, mine, [.. refused, .. parked], putOff);
+        foreach (var job in FindOpen(crew, now))
+        {
+            var handling = crew.Of(job);
+            if (!IsStored(job))
+            {
+                if (!IsExcused(crew, job, now))
+                {
+                    yield return (Join("lost", ExplainLoss(crew, job, now)), job);
+                }
+            }
+            else if (handling.IsPutOff || MayHaveLostLetter(crew, job, now) || (refused.Contains(job) && (handling.Deliveries > 0 || !_box.IsMissing)))
+            {
+                continue;
+            }
+            else if (_box.IsMissing && waits.Explain(job))
+            {
+                if (!new Waits(crew, mine, [], putOff).Explain(job))
+                {
+                    var stop = crew.IsOrdered ? "behind a job of its key" : "behind all the jobs";
+                    yield return (Join("never delivered", $"{stop} that a policy sends to a stream for letters which the account lacks"), job);
+                }
+            }
+            else if (!waits.Explain(job))
+            {
+                yield return (Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, refused.Count > 0, now)), job);
+            }
+        }
+    }
+
+    /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
+    private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
+    {
+        if (crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job) && (crew.Of(job).TerminatedAt is not null || crew.HasMaxDeliver))
+        {
+            return "given up before a reset, and without a letter";
+        }
+
+        var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(other) && crew.Of(other).Confirmed is null).ToList();
+        return givenUp.Contains(job) && !_queue.RemovesAcknowledged && ExplainLoss(crew, job, now) is { } loss ? loss
+            : isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job) ? "since another letter is refused"
+            : crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job)
+                ? "behind a job that was put off and is gone"
+            : crew.IsOrdered && crew.MostHeld < int.MaxValue && gone.Exists(other => crew.Of(other).Deliveries == 0) ? "while jobs that are gone fill max_held"
+            : crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => ExplainLoss(crew, other, now) is not null), []).Explain(job)
+                ? "given up before a restore of the stream for letters was over"
+            : null;
+    }
+
+    /// <summary>All that some jobs may hold up: their keys, and at a limit the whole consumer.</summary>
+    private sealed class Waits
+    {
+        private readonly Crew _crew;
+        private readonly HashSet<Job> _blockers;
+        private readonly HashSet<string> _keys;
+        private readonly bool _isStopped;
+
+        public Waits(Crew crew, List<Job> stored, List<Job> givenUp, List<Job> putOff)
+        {
+            (_crew, _blockers) = (crew, [.. givenUp, .. putOff]);
+            _keys = crew.IsOrdered ? [.. _blockers.Select(crew.KeyOf)] : [];
+            _isStopped = givenUp.Count >= MostWaitingLetters || putOff.Count >= crew.LeastMaxPending
+                || stored.Count(job => _keys.Contains(crew.KeyOf(job))) >= crew.MostHeld;
+        }
+
+        public bool Explain(Job job) => _isStopped || _blockers.Contains(job) || _keys.Contains(_crew.KeyOf(job));
+    }
+}

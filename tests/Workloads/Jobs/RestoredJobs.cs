@@ -1,0 +1,78 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Jobs;
+
+/// <summary>Holds a restored backup against the jobs: each one that was open when it was taken is a letter there, or still reaches a worker.</summary>
+internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox box, RestoredBackup backup)
+{
+    private readonly JetStreamClient _client = workload.ConnectJetStream(backup.Copy, queue.Account.Owner, "auditor");
+
+    private World World => workload.World;
+
+    public async Task CheckAsync()
+    {
+        var (jobs, letters) = (new StreamView(_client, JobQueue.Name), new StreamView(_client, LetterBox.Name));
+        var audit = await JobAudit.TakeAsync(queue, box, jobs, letters);
+        var mayLackBox = box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= backup.BegunAt);
+        var owed = queue.Crews.ConvertAll(crew => (Crew: crew, Jobs: audit.FindOpen(crew, backup.EndedAt).Where(job =>
+            job.Message.AcknowledgedAt <= backup.BegunAt && !audit.IsExcused(crew, job, backup.EndedAt)
+            && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
+        if (letters.Info["config"] is { } config)
+        {
+            Array.ForEach(["max_msgs", "max_bytes", "max_msg_size", "max_msgs_per_subject", "discard_new_per_subject"], key => config.AsObject().Remove(key));
+            await _client.RequireAsync($"STREAM.UPDATE.{LetterBox.Name}", config);
+        }
+
+        foreach (var (crew, open) in owed)
+        {
+            workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
+            open.FindAll(job => !audit.IsStored(job)).ForEach(job => Report("lost", audit, crew, job));
+
+            // A work queue shows by itself what is still to be done.
+            if (!queue.IsWorkQueue && letters.Info.IsSuccess && open.Exists(audit.IsStored))
+            {
+                await DrainAsync(crew, open.FindAll(job => audit.IsStored(job) && !crew.Of(job).IsPutOff), letters, audit);
+            }
+        }
+
+        await _client.Nats.CloseAsync();
+    }
+
+    /// <summary>Lets nothing wait any more, and acknowledges all that comes.</summary>
+    private async Task DrainAsync(Crew crew, List<Job> open, StreamView letters, JobAudit audit)
+    {
+        var config = (await _client.RequireAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}"))["config"]!.DeepClone().AsObject();
+        (config.Block("metadata")["bayou.order_by"], config["max_ack_pending"]) = ("off", 1000);
+        await _client.CreateConsumerAsync(JobQueue.Name, config);
+        var subject = (string?)config["deliver_subject"];
+        using var subscription = subject is null ? null : _client.Nats.Subscribe(subject, message => Take(Delivery.Of(message)!), "workers");
+        await World.EventuallyAsync(async () =>
+        {
+            await (subject is null ? _client.PullAsync(JobQueue.Name, crew.Name, 2000, seconds: 1, Take) : Task.CompletedTask);
+            var stored = (await letters.LookAsync()).Where(letter => letter.Headers[LetterBox.ConsumerHeader] == crew.Name);
+            var given = stored.Select(letter => queue.Find(letter.Payload)).ToHashSet();
+            open.RemoveAll(given.Contains);
+            return open.Count == 0;
+        });
+        open.ForEach(job => Report("passed over", audit, crew, job));
+
+        void Take(Delivery delivery)
+        {
+            open.Remove(queue.Find(delivery.Payload)!);
+            _client.Answer(delivery);
+        }
+    }
+
+    /// <summary>Tells a job that may have been on its way to the letters, or back, from one that stayed where it was.</summary>
+    private string? Moving(Crew crew, Job job) => queue.TeamOf(crew).Exists(
+        one => one.MayHaveGivenUp(job, backup.EndedAt) && (!(one.Of(job).LetterSeenAt <= backup.BegunAt) || queue.HasCopies))
+        ? "on its way between its stream and the letters"
+        : null;
+
+    private void Report(string anomaly, JobAudit audit, Crew crew, Job job) => workload.Ledger.Report(
+        $"restored job: {anomaly}{((audit.ExplainLoss(crew, job, backup.EndedAt) ?? Moving(crew, job)) is { } circumstance ? $", {circumstance}" : "")}",
+        $"{job.Message} of {crew.Name} in {backup.Name}, of {backup.BegunAt.TotalSeconds:F3} to {backup.EndedAt.TotalSeconds:F3} s",
+        job.Message);
+}
