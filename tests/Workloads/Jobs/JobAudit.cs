@@ -87,10 +87,10 @@ internal sealed class JobAudit
             }
             else if (_box.IsMissing && waits.Explain(job))
             {
-                if (!new Waits(crew, mine, [], putOff).Explain(job))
+                if (!new Waits(crew, mine, [], putOff).Explain(job) && (crew.IsOrdered || refused.Count >= MostWaitingLetters))
                 {
-                    var stop = crew.IsOrdered ? "behind a job of its key" : "behind all the jobs";
-                    yield return (Join("never delivered", $"{stop} that a policy sends to a stream for letters which the account lacks"), job);
+                    var stop = crew.IsOrdered ? "its key is blocked" : "its consumer stops";
+                    yield return (Join("never delivered", $"{stop} by a policy whose stream for letters the account lacks"), job);
                 }
             }
             else if (!waits.Explain(job))
@@ -103,7 +103,7 @@ internal sealed class JobAudit
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
     private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
     {
-        if (crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job) && (crew.Of(job).TerminatedAt is not null || crew.HasMaxDeliver))
+        if (crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job))
         {
             return "given up before a reset, and without a letter";
         }

@@ -65,7 +65,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll([OperateAsync(), .. _queues.Select(PublishAsync)]);
 
-    public override async Task SettleAsync() => _stored = await CollectAsync(_owner, _copied);
+    public override async Task SettleAsync() => _stored = await CollectAsync(_site, _owner, _copied);
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
@@ -75,7 +75,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
             var last = _progress.Where(seen => seen.At <= backup.BegunAt).Select(static seen => seen.Last).DefaultIfEmpty().Max();
             var atRest = _stored.Where(stored => stored.Sequence <= last).Select(stored => Ledger.Find(stored.Payload)).ToHashSet();
             copied.Circumstance = message => atRest.Contains(message) ? null : "on its way from its queue";
-            await CollectAsync(auditor, copied);
+            await CollectAsync(backup.Copy, auditor, copied);
             await auditor.Nats.CloseAsync();
         }
     }
@@ -116,11 +116,11 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
     }
 
     /// <summary>Lifts the limit, waits until the queues have handed over all that is owed, and reads the copy.</summary>
-    private async Task<List<StoredMessage>> CollectAsync(JetStreamClient client, Destination copied)
+    private async Task<List<StoredMessage>> CollectAsync(Site site, JetStreamClient client, Destination copied)
     {
-        var (view, config) = (new StreamView(client, Copy), (await client.RequireAsync($"STREAM.INFO.{Copy}"))["config"]!.DeepClone());
-        config["max_msgs"] = -1;
-        await client.RequireAsync($"STREAM.UPDATE.{Copy}", config);
+        var view = new StreamView(client, Copy);
+        await view.LookAsync();
+        await (view.Info.IsSuccess ? view.LiftLimitsAsync(site) : throw new StuckException("copy of a queue: is gone", $"{site} answers {view.Info}"));
         await World.EventuallyAsync(async () => !copied.Missing.Except((await view.LookAsync()).Select(stored => Ledger.Find(stored.Payload))).Any());
         view.Messages.ForEach(stored => copied.Receive(stored.Payload, $"stored in {Copy} at sequence {stored.Sequence}"));
         if (_hasLimitInDoubt && (long)view.Info["state"]!["first_seq"]! > 1)

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Sites;
 
@@ -19,12 +18,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         var owed = queue.Crews.ConvertAll(crew => (Crew: crew, Jobs: audit.FindOpen(crew, backup.EndedAt).Where(job =>
             job.Message.AcknowledgedAt <= backup.BegunAt && !audit.IsExcused(crew, job, backup.EndedAt)
             && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
-        if (letters.Info["config"] is { } config)
-        {
-            Array.ForEach(["max_msgs", "max_bytes", "max_msg_size", "max_msgs_per_subject", "discard_new_per_subject"], key => config.AsObject().Remove(key));
-            await _client.RequireAsync($"STREAM.UPDATE.{LetterBox.Name}", config);
-        }
-
+        await (letters.Info.IsSuccess ? letters.LiftLimitsAsync(backup.Copy) : Task.CompletedTask);
         foreach (var (crew, open) in owed)
         {
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);

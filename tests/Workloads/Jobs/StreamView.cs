@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Jobs;
 
@@ -37,6 +38,19 @@ internal sealed class StreamView(JetStreamClient client, string stream)
 
         (Info, Messages) = (info, messages);
         return messages;
+    }
+
+    /// <summary>Takes all limits from the stream as it was at the last look. A restored one may be at a smaller site than its settings ask for.</summary>
+    public Task LiftLimitsAsync(Site site)
+    {
+        var config = Info["config"]!.DeepClone().AsObject();
+        Array.ForEach(["max_msgs", "max_bytes", "max_msg_size", "max_msgs_per_subject", "discard_new_per_subject"], key => config.Remove(key));
+        if (site.Role == SiteRole.Copy)
+        {
+            (config["num_replicas"], config["placement"]) = (Math.Min((int)config["num_replicas"]!, site.Replicas), null);
+        }
+
+        return client.RequireAsync($"STREAM.UPDATE.{stream}", config);
     }
 
     private async Task<StoredMessage?> ReadAsync(long sequence) =>

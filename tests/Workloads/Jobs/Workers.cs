@@ -90,8 +90,8 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
             && queue.Jobs.FirstOrDefault(HoldsKey) is { } before)
         {
             job.Message.Note(crew.Name, $"has not finished {before.Message}, of the same key:\n{before.Message.Life()}");
-            var anomaly = crew.Of(before).TerminatedAt is null ? "overtakes an unfinished job of its key" : "overtakes a letter that its key waits for";
-            Report(crew.WasReset ? $"{anomaly}, after a reset" : anomaly, crew, job);
+            var anomaly = crew.MayHaveGivenUp(before, World.Now) ? "overtakes a letter that its key waits for" : "overtakes an unfinished job of its key";
+            Report(crew.WasReset && !queue.RemovesAcknowledged ? $"{anomaly}, after a reset in a stream with limits" : anomaly, crew, job);
         }
 
         bool HoldsKey(Job other) => other.Sequence > 0 && other.Sequence < delivery.Sequence && crew.HasWanted(other) && crew.Of(other).DoneAt is null
