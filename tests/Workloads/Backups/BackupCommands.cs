@@ -17,6 +17,7 @@ public static partial class BackupCommands
     public static async Task<SavedBackup?> BackUpAsync(
         this Workload workload, Server server, string place, int? keep = null, string? stream = null, TimeSpan? killAfter = null)
     {
+        await Task.WhenAll(stream is null ? server.Site.BeforeBackup.Select(static prepare => prepare()) : []);
         var (world, path, begun) = (workload.World, workload.World.Stage.PathOf(place), workload.World.Now);
         List<string> line = keep is null ? ["backup", path] : ["backup", "--to", path, "--keep", $"{keep}"];
         line.AddRange(stream is null ? [] : ["--stream", stream]);

@@ -19,6 +19,8 @@ internal sealed class ConsumerPolicies
     /// <summary>Draws policies for a site. None is for all consumers, which would reach those of other workloads.</summary>
     public ConsumerPolicies(Random random, Site site)
     {
+        // Backups go through the streams by name.
+        BoxName = random.Pick("FAILED_JOBS", "FAILED_JOBS", "LETTERS");
         foreach (var pattern in PatternsOf(Crew.FirstName).Where(_ => random.Chance(0.2)))
         {
             _policies[pattern] = DrawKeys(random, hasLetters: random.Chance(0.9));
@@ -30,13 +32,16 @@ internal sealed class ConsumerPolicies
         }
     }
 
+    /// <summary>The stream that all keys name for letters.</summary>
+    public string BoxName { get; }
+
     /// <summary>Draws keys that go together, without their prefix.</summary>
-    public static JsonObject DrawKeys(Random random, bool hasLetters)
+    public JsonObject DrawKeys(Random random, bool hasLetters)
     {
         var (keys, isOrdered) = (new JsonObject(), random.Chance(0.6));
         Put(isOrdered, OrderBy, random.Pick(Orders));
         Put(isOrdered && random.Chance(0.4), MaxHeld, random.Size(1, 40));
-        Put(hasLetters, DeadLetters, LetterBox.Name);
+        Put(hasLetters, DeadLetters, BoxName);
         Put(isOrdered && hasLetters && random.Chance(0.7), OnDeadLetter, random.Pick("wait", "wait", "continue"));
         return keys;
 

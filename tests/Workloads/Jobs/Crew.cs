@@ -20,12 +20,13 @@ internal sealed class Crew
     private readonly string? _firstLane;
     private readonly JsonObject _keys;
 
-    public Crew(Workload workload, Random random, JobQueue queue, string name, string? lane, JsonObject? policy, bool mayNameBox)
+    public Crew(Workload workload, Random random, JobQueue queue, string name, string? lane, ConsumerPolicies policies, bool mayNameBox)
     {
         (_queue, Name, _firstLane, Lane) = (queue, name, lane, lane);
         Arrivals = workload.Ledger.Open("job consumer", $"{JobQueue.Name}.{name}", queue.Account, Promise.AtLeastOnce);
         AckWait = random.Seconds(1.5, 8);
-        var own = policy is null ? DrawKeys(random, mayNameBox && random.Chance(0.9)) : [];
+        var policy = policies.Of(name);
+        var own = policy is null ? policies.DrawKeys(random, mayNameBox && random.Chance(0.9)) : [];
         if (policy is not null && random.Chance(0.25))
         {
             own = random.Pick<JsonObject>(new() { [OrderBy] = "off" }, new() { [DeadLetters] = "" }, new() { [OrderBy] = random.Pick(Orders) });
@@ -74,7 +75,7 @@ internal sealed class Crew
 
     public int LeastMaxPending { get; set; }
 
-    public bool HasLetters => Key(DeadLetters) == LetterBox.Name;
+    public bool HasLetters => Key(DeadLetters) is { Length: > 0 };
 
     public bool HasMaxDeliver => (int)Config["max_deliver"]! > 0;
 

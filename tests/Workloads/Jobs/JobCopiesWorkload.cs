@@ -100,7 +100,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
             var (stream, random) = (Random.Pick([Copy, .. _queues]), new Random(Random.Next()));
             _backup = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             await Task.WhenAny(_backup.Task, PauseAsync(5));
-            await World.WaitAsync(random.Seconds(0.001, 0.05).TotalSeconds);
+            await World.WaitAsync(random.Seconds(0.0005, 0.05).TotalSeconds);
             if (random.Chance(0.15) && Step($"has the leader of {stream} step down"))
             {
                 await _owner.CallAsync($"STREAM.LEADER.STEPDOWN.{stream}");

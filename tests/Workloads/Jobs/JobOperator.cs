@@ -13,7 +13,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
 
     private World World => workload.World;
 
-    private string QualifiedBox => queue.Account.Qualify(LetterBox.Name);
+    private string QualifiedBox => queue.Account.Qualify(box.Name);
 
     public async Task ResendAsync(Crew crew, Random random, double allShare)
     {
@@ -67,11 +67,12 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
 
     /// <summary>Saves the stream for letters, deletes it and restores it, by the API or by the commands.</summary>
     /// <param name="random">Numbers of this step.</param>
+    /// <param name="deleted">Awaited while the stream is gone.</param>
     /// <param name="restoring">Called when the server is about to store the letters.</param>
-    public async Task RestoreBoxAsync(Random random, Action restoring)
+    public async Task RestoreBoxAsync(Random random, Func<Task> deleted, Action restoring)
     {
         var (isByCommand, transfer, absence) = (random.Chance(0.3), new Transfer(random.Size(1 << 10, 128 << 10)), random.Seconds(0.01, 3));
-        if (!workload.Step($"saves, deletes and restores {LetterBox.Name} by {(isByCommand ? "commands" : "the API")}"))
+        if (!workload.Step($"saves, deletes and restores {box.Name} by {(isByCommand ? "commands" : "the API")}"))
         {
             return;
         }
@@ -87,7 +88,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
                 return await workload.RestoreLiveAsync(Pick(), backup, QualifiedBox) is not null;
             };
         }
-        else if (await client.SnapshotAsync(LetterBox.Name, transfer) is { } snapshot)
+        else if (await client.SnapshotAsync(box.Name, transfer) is { } snapshot)
         {
             restore = async () =>
             {
@@ -104,6 +105,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
         box.Absences.Add((World.Now, TimeSpan.MaxValue));
         await DeleteBoxAsync(saved);
         await World.WaitAsync(absence.TotalSeconds);
+        await deleted();
         if (!await World.EventuallyAsync(async () => await restore() || await IsRestoredAsync(saved)))
         {
             throw new StuckException("stream for letters: is never restored", "Each restore fails.");
@@ -119,7 +121,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
     private async Task<bool> IsRestoredAsync(HashSet<(Job?, string?)> saved)
     {
         await World.WaitAsync(2);
-        var info = await client.InsistAsync($"STREAM.INFO.{LetterBox.Name}");
+        var info = await client.InsistAsync($"STREAM.INFO.{box.Name}");
         var isFinished = info["config"]?["subjects"] is JsonArray { Count: > 0 };
         if (info.IsSuccess && !isFinished)
         {
@@ -131,7 +133,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
 
     private async Task DeleteBoxAsync(HashSet<(Job?, string?)> saved)
     {
-        var (begun, request) = (World.Now, $"STREAM.DELETE.{LetterBox.Name}");
+        var (begun, request) = (World.Now, $"STREAM.DELETE.{box.Name}");
         if ((await client.CallAsync(request)).IsPassing)
         {
             box.IsInDoubt = true;

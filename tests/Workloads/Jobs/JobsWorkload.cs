@@ -33,22 +33,24 @@ public sealed class JobsWorkload(World world) : Workload(world)
     public override async Task SetUpAsync()
     {
         var account = Random.Pick(World.Accounts);
-        _box = new LetterBox(Random, _site, isMissing: _policies.Of(Crew.FirstName)?[ConsumerPolicies.DeadLetters] is not null && Random.Chance(0.25));
+        var isBoxMissing = _policies.Of(Crew.FirstName)?[ConsumerPolicies.DeadLetters] is not null && Random.Chance(0.25);
+        _box = new LetterBox(Random, _site, _policies.BoxName, isBoxMissing);
 
         // The limit on letters that wait is reached only by many bad jobs, and only where the letters are refused.
         _isFlooded = Random.Chance(_box.IsMissing ? 0.5 : _box.Config["discard"] is null ? 0 : 0.08);
         _queue = new JobQueue(this, Random, _site, account, mayHaveLimits: !_isFlooded);
         _tempers = [.. Enumerable.Repeat(Temper.Good, Random.Pick(4, 12, 30)), Temper.Poison, .. Enum.GetValues<Temper>().Where(_ => Random.Chance(0.5))];
         (_owner, _publisher) = (ConnectJetStream(_site, account.Owner, "owner"), ConnectJetStream(_site, account.Owner, "publisher"));
-        (_jobs, _letters) = (new StreamView(_owner, JobQueue.Name), new StreamView(_owner, LetterBox.Name));
+        (_jobs, _letters) = (new StreamView(_owner, JobQueue.Name), new StreamView(_owner, _box.Name));
         (_workers, _operator) = (new Workers(this, new Random(Random.Next()), _queue, _box), new JobOperator(this, _queue, _box, _owner, _letters));
         Tell($"has {_queue.Config.ToJsonString()} at {_site} in {account}, with the policies {_policies}");
-        Tell(_box.IsMissing ? $"has no {LetterBox.Name}" : $"has {_box.Config.ToJsonString()}");
+        Tell(_box.IsMissing ? $"has no {_box.Name}" : $"has {_box.Config.ToJsonString()}");
         await _owner.CreateStreamAsync(_queue.Config);
         await (_box.IsMissing ? Task.CompletedTask : _owner.CreateStreamAsync(_box.Config));
         var isPair = Random.Chance(0.35);
         await AddCrewAsync(Random, Crew.FirstName, isPair && _queue.IsWorkQueue ? JobQueue.Lanes[0] : null);
         await (isPair ? AddCrewAsync(Random, Crew.SecondName, _queue.IsWorkQueue || Random.Chance(0.5) ? JobQueue.Lanes[1] : null) : Task.CompletedTask);
+        _site.BeforeBackup.Add(() => GatherAsync(new Random(Random.Next())));
         _site.BackupBegins += _workers.Hurry;
     }
 
@@ -63,7 +65,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         }
 
         _workers.AreRepaired = true;
-        await _owner.InsistAsync($"STREAM.UPDATE.{LetterBox.Name}", _box.Unlimited());
+        await _owner.InsistAsync($"STREAM.UPDATE.{_box.Name}", _box.Unlimited());
         foreach (var crew in _queue.Crews.FindAll(static crew => crew.HasLetters))
         {
             await _operator.ResendAsync(crew, Random, allShare: 1);
@@ -77,7 +79,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
 
     private async Task<Crew> AddCrewAsync(Random random, string name, string? lane)
     {
-        var crew = new Crew(this, random, _queue, name, lane, _policies.Of(name), mayNameBox: !_box.IsMissing);
+        var crew = new Crew(this, random, _queue, name, lane, _policies, mayNameBox: !_box.IsMissing);
         _queue.Crews.Add(crew);
         _queue.Jobs.ToList().ForEach(crew.Invite);
         Tell($"has the consumer {crew.Config.ToJsonString()}");
@@ -110,18 +112,15 @@ public sealed class JobsWorkload(World world) : Workload(world)
         }
     }
 
-    /// <summary>Has many jobs be given up within the next moments, beside an operation that lasts no longer.</summary>
-    private async Task RushAsync(Random random)
+    /// <summary>Puts bad jobs into the hands of the workers, who give them up when they are hurried, beside an operation that lasts only moments.</summary>
+    private async Task GatherAsync(Random random)
     {
-        _workers.Hurry();
-        var running = new List<Task>();
-        while (running.Count < 12 && World.IsStorming)
+        if (World.IsStorming && random.Chance(0.7))
         {
-            running.Add(_queue.PublishAsync(_publisher, _jobs, random, random.Pick(Temper.Poison, Temper.Poison, Temper.Good), isTiny: true));
-            await World.WaitAsync(random.Seconds(0.001, 0.02).TotalSeconds);
+            _workers.HoldOn();
+            Detach(Task.WhenAll(Enumerable.Range(0, 12).Select(_ => _queue.PublishAsync(_publisher, _jobs, random, Temper.Poison, isTiny: true))));
+            await World.WaitAsync(0.1);
         }
-
-        await Task.WhenAll(running);
     }
 
     private async Task OperateAsync()
@@ -132,7 +131,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         if (!_box.IsMissing && !_isFlooded)
         {
             all.AddRange(ResendAsync, ResendAsync, _operator.DropAsync, (_, random) => changes.LimitBoxAsync(random));
-            all.Add((_, random) => _operator.RestoreBoxAsync(random, () => Detach(RushAsync(random))));
+            all.AddRange(RestoreBoxAsync, RestoreBoxAsync);
         }
 
         // A world has only some kinds, since most of them weaken what can be said of the others.
@@ -143,6 +142,8 @@ public sealed class JobsWorkload(World world) : Workload(world)
             await Random.Pick(chosen)(Random.Pick(_queue.Crews), new Random(Random.Next()));
         }
     }
+
+    private Task RestoreBoxAsync(Crew crew, Random random) => _operator.RestoreBoxAsync(random, () => GatherAsync(random), _workers.Hurry);
 
     private async Task ResendAsync(Crew crew, Random random)
     {

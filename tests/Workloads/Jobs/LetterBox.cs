@@ -7,7 +7,6 @@ namespace Bayou.Workloads.Jobs;
 /// <summary>The stream for letters, with its limits and what the operator has done to it.</summary>
 internal sealed class LetterBox
 {
-    public const string Name = "LETTERS";
     public const string ConsumerHeader = "Nats-Dead-Letter-Consumer";
 
     /// <summary>More than the subject and the headers of a letter take.</summary>
@@ -15,15 +14,17 @@ internal sealed class LetterBox
 
     private readonly Site _site;
 
-    public LetterBox(Random random, Site site, bool isMissing)
+    public LetterBox(Random random, Site site, string name, bool isMissing)
     {
-        (_site, IsMissing) = (site, isMissing);
+        (_site, Name, IsMissing) = (site, name, isMissing);
         Config = random.Chance(0.5) ? Unlimited() : DrawLimited(random);
         if (random.Chance(0.1))
         {
             (Config, DropsOldLetters) = (Unlimited().Merge(new JsonObject { ["max_msgs"] = random.Size(3, 30) }), true);
         }
     }
+
+    public string Name { get; }
 
     /// <summary>Its first settings.</summary>
     public JsonObject Config { get; }

@@ -18,9 +18,9 @@ internal sealed class QueueChanges(Workload workload, JobQueue queue, LetterBox 
     public Task ResetAsync(Crew crew, Random random) =>
         AskAsync($"CONSUMER.RESET.{JobQueue.Name}.{crew.Name}", random.Chance(0.75) ? [] : new JsonObject { ["seq"] = 1 }, () => crew.WasReset = true);
 
-    public Task StepDownAsync(Random random) => AskAsync($"STREAM.LEADER.STEPDOWN.{random.Pick(JobQueue.Name, LetterBox.Name)}", body: null);
+    public Task StepDownAsync(Random random) => AskAsync($"STREAM.LEADER.STEPDOWN.{random.Pick(JobQueue.Name, box.Name)}", body: null);
 
-    public Task LimitBoxAsync(Random random) => AskAsync($"STREAM.UPDATE.{LetterBox.Name}", random.Chance(0.6) ? box.Unlimited() : WithoutLoss(random));
+    public Task LimitBoxAsync(Random random) => AskAsync($"STREAM.UPDATE.{box.Name}", random.Chance(0.6) ? box.Unlimited() : WithoutLoss(random));
 
     /// <summary>Deletes a job, by preference one that holds up others, or purges its subject.</summary>
     public Task RemoveAsync(Crew crew, Random random)

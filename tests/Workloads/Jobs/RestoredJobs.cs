@@ -12,7 +12,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
 
     public async Task CheckAsync()
     {
-        var (jobs, letters) = (new StreamView(_client, JobQueue.Name), new StreamView(_client, LetterBox.Name));
+        var (jobs, letters) = (new StreamView(_client, JobQueue.Name), new StreamView(_client, box.Name));
         var audit = await JobAudit.TakeAsync(queue, box, jobs, letters);
         var mayLackBox = box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= backup.BegunAt);
         var owed = queue.Crews.ConvertAll(crew => (Crew: crew, Jobs: audit.FindOpen(crew, backup.EndedAt).Where(job =>

@@ -10,6 +10,8 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
     private readonly double _longestWork = random.Pick(0.01, 0.3, 1.2);
     private TaskCompletionSource _hurry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TimeSpan _awayUntil;
+    private bool _holdOn;
+    private double _hurriedWork;
 
     /// <summary>Whether they can do the jobs that they gave up before.</summary>
     public bool AreRepaired { get; set; }
@@ -27,10 +29,13 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
 
     public void SendAway(TimeSpan time) => _awayUntil = World.Now + time;
 
+    /// <summary>Has them keep each new job for a second, until they are hurried.</summary>
+    public void HoldOn() => _holdOn = true;
+
     /// <summary>Has them come back and finish what they have in hand, so that many jobs move in the next moments.</summary>
     public void Hurry()
     {
-        _awayUntil = TimeSpan.Zero;
+        (_awayUntil, _holdOn, _hurriedWork) = (TimeSpan.Zero, false, random.Pick(0.004, 0.02, 0.3));
         _hurry.SetResult();
         _hurry = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
@@ -133,9 +138,9 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
     private async Task WorkAsync(JetStreamClient worker, Crew crew, Job job, Delivery delivery, TimeSpan notBefore)
     {
         var (handling, isFirst) = (crew.Of(job), crew.Of(job).Deliveries == 1);
-        if (World.IsStorming && await World.InTimeAsync(_hurry.Task, random.Seconds(0.001, _longestWork)))
+        if (World.IsStorming && await World.InTimeAsync(_hurry.Task, _holdOn ? TimeSpan.FromSeconds(1) : random.Seconds(0.001, _longestWork)))
         {
-            await World.WaitAsync(random.Seconds(0.001, 0.3).TotalSeconds);
+            await World.InTimeAsync(_hurry.Task, random.Seconds(_hurriedWork / 50, _hurriedWork));
         }
 
         if (random.Chance(0.05))

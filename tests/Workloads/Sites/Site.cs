@@ -21,6 +21,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Settings that all its processes have.</summary>
     public JsonObject Settings { get; } = [];
 
+    /// <summary>Short work that is awaited before such a backup, so that messages are under way when it begins.</summary>
+    public List<Func<Task>> BeforeBackup { get; } = [];
+
     public Troubles Troubles { get; } = new();
 
     /// <summary>The regions that the remotes of a leaf list.</summary>
