@@ -11,6 +11,8 @@ internal sealed class JobAudit
     /// <summary>With so many letters that are not stored, or that their keys wait for, a consumer delivers nothing new.</summary>
     public const int MostWaitingLetters = 1024;
 
+    private const string BeforeRestore = "given up before a restore of the stream for letters was over";
+
     private readonly JobQueue _queue;
     private readonly LetterBox _box;
     private readonly StreamView _letterView;
@@ -51,8 +53,7 @@ internal sealed class JobAudit
     /// <summary>Names what a job that is gone had gone through by a time; null for nothing special.</summary>
     public string? ExplainLoss(Crew crew, Job job, TimeSpan by) =>
         WasResent(crew, job, by) && _queue.DropsOldJobs ? "after its letter was sent again to a stream that drops old messages"
-        : _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, absence.Until)))
-            ? "given up before a restore of the stream for letters was over"
+        : MeetsRestore(crew, job, by) ? BeforeRestore
         : null;
 
     /// <summary>The symptoms of all jobs that are not accounted for now.</summary>
@@ -62,6 +63,9 @@ internal sealed class JobAudit
     private static string Join(string anomaly, string? circumstance) => circumstance is null ? $"job: {anomaly}" : $"job: {anomaly}, {circumstance}";
 
     private bool WasResent(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(one => one.Of(job).ResentAt <= by);
+
+    private bool MeetsRestore(Crew crew, Job job, TimeSpan by) =>
+        _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, absence.Until)));
 
     private IEnumerable<(string Symptom, Job Job)> Judge(Crew crew, TimeSpan now)
     {
@@ -109,13 +113,12 @@ internal sealed class JobAudit
         }
 
         var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(other) && crew.Of(other).Confirmed is null).ToList();
-        return givenUp.Contains(job) && !_queue.RemovesAcknowledged && ExplainLoss(crew, job, now) is { } loss ? loss
+        return givenUp.Contains(job) && !_queue.RemovesAcknowledged && MeetsRestore(crew, job, now) ? BeforeRestore
             : isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job) ? "since another letter is refused"
             : crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job)
                 ? "behind a job that was put off and is gone"
             : crew.IsOrdered && crew.MostHeld < int.MaxValue && gone.Exists(other => crew.Of(other).Deliveries == 0) ? "while jobs that are gone fill max_held"
-            : crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => ExplainLoss(crew, other, now) is not null), []).Explain(job)
-                ? "given up before a restore of the stream for letters was over"
+            : crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job) ? BeforeRestore
             : null;
     }
 

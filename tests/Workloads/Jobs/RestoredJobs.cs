@@ -15,19 +15,22 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         var (jobs, letters) = (new StreamView(_client, JobQueue.Name), new StreamView(_client, box.Name));
         var audit = await JobAudit.TakeAsync(queue, box, jobs, letters);
         var mayLackBox = box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= backup.BegunAt);
+
+        // A loss that has another explanation than the backup is judged at the site itself.
         var owed = queue.Crews.ConvertAll(crew => (Crew: crew, Jobs: audit.FindOpen(crew, backup.EndedAt).Where(job =>
-            job.Message.AcknowledgedAt <= backup.BegunAt && !audit.IsExcused(crew, job, backup.EndedAt)
+            job.Message.AcknowledgedAt <= backup.BegunAt
+            && !audit.IsExcused(crew, job, backup.EndedAt) && audit.ExplainLoss(crew, job, backup.EndedAt) is null
             && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
         await (letters.Info.IsSuccess ? letters.LiftLimitsAsync(backup.Copy) : Task.CompletedTask);
         foreach (var (crew, open) in owed)
         {
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
-            open.FindAll(job => !audit.IsStored(job)).ForEach(job => Report("lost", audit, crew, job));
+            open.FindAll(job => !audit.IsStored(job)).ForEach(job => Report("lost", crew, job));
 
             // A work queue shows by itself what is still to be done.
             if (!queue.IsWorkQueue && letters.Info.IsSuccess && open.Exists(audit.IsStored))
             {
-                await DrainAsync(crew, open.FindAll(job => audit.IsStored(job) && !crew.Of(job).IsPutOff), letters, audit);
+                await DrainAsync(crew, open.FindAll(job => audit.IsStored(job) && !crew.Of(job).IsPutOff), letters);
             }
         }
 
@@ -35,7 +38,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
     }
 
     /// <summary>Lets nothing wait any more, and acknowledges all that comes.</summary>
-    private async Task DrainAsync(Crew crew, List<Job> open, StreamView letters, JobAudit audit)
+    private async Task DrainAsync(Crew crew, List<Job> open, StreamView letters)
     {
         var config = (await _client.RequireAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}"))["config"]!.DeepClone().AsObject();
         (config.Block("metadata")["bayou.order_by"], config["max_ack_pending"]) = ("off", 1000);
@@ -50,7 +53,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             open.RemoveAll(given.Contains);
             return open.Count == 0;
         });
-        open.ForEach(job => Report("passed over", audit, crew, job));
+        open.ForEach(job => Report("passed over", crew, job));
 
         void Take(Delivery delivery)
         {
@@ -65,8 +68,8 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         ? "on its way between its stream and the letters"
         : null;
 
-    private void Report(string anomaly, JobAudit audit, Crew crew, Job job) => workload.Ledger.Report(
-        $"restored job: {anomaly}{((audit.ExplainLoss(crew, job, backup.EndedAt) ?? Moving(crew, job)) is { } circumstance ? $", {circumstance}" : "")}",
+    private void Report(string anomaly, Crew crew, Job job) => workload.Ledger.Report(
+        $"restored job: {anomaly}{(Moving(crew, job) is { } circumstance ? $", {circumstance}" : "")}",
         $"{job.Message} of {crew.Name} in {backup.Name}, of {backup.BegunAt.TotalSeconds:F3} to {backup.EndedAt.TotalSeconds:F3} s",
         job.Message);
 }
