@@ -1,0 +1,95 @@
+using Bayou.Workloads.Operators;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Channels;
+
+/// <summary>An operator with <c>bayou channel</c> and <c>bayou client</c>. Removals name sequences, so one that comes late takes nothing more.</summary>
+internal sealed class ChannelCommands(SiteOperator hands, Account account, List<Channel> channels, List<Subscriber> subscribers)
+{
+    private const string Scratch = "scratch";
+
+    private Workload Workload => hands.Workload;
+
+    public Task RunOneAsync(Random random)
+    {
+        var channel = random.Pick(channels);
+        var sequence = channel.Seen.Count == 0 ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
+        var subscriber = random.Pick(subscribers);
+        return random.Next(sequence == 0 ? 3 : 8) switch
+        {
+            0 => RunAsync(random, random.Pick<string[]>(
+                ["channel", "list"], ["channel", "subscriptions"], ["channel", "subscriptions", "--state", "offline"], ["client", "list"],
+                ["channel", "search", NameOf(channel), "--text", "m1"], ["channel", "purge", NameOf(channel), "--dry-run"],
+                ["channel", "delete", NameOf(channel), "--force", "--dry-run"])),
+            1 => RunAsync(random, ["channel", random.Pick("create", "create", "delete"), account.Qualify(Scratch)]),
+            2 => RunAsync(random, ["client", "close", account.Qualify(subscriber.Application.Id)], () => subscriber.Application.IsDisturbed = true),
+            3 => PurgeAsync(random, channel, sequence),
+            4 => DeleteMessageAsync(random, channel, sequence),
+            5 => ResendAsync(random, channel, sequence),
+            _ => ChangeDurableAsync(random, subscriber),
+        };
+    }
+
+    private string NameOf(Channel channel) => account.Qualify(channel.Name);
+
+    /// <summary>Runs a command as a step, after a change of the ledger; false unless it is done.</summary>
+    private async Task<bool> RunAsync(Random random, string[] line, Action? before = null)
+    {
+        var (server, killAfter) = (random.Pick(hands.Site.Servers), random.Chance(0.15) ? random.Seconds(0.001, 0.05) : (TimeSpan?)null);
+        if (!Workload.Step($"runs bayou {string.Join(' ', line)}"))
+        {
+            return false;
+        }
+
+        before?.Invoke();
+        return (await hands.RunAsync(server, line, killAfter)).IsDone;
+    }
+
+    private async Task PurgeAsync(Random random, Channel channel, long before)
+    {
+        string[] line = ["channel", "purge", NameOf(channel), "--before", $"{before}"];
+        if (await RunAsync(random, line, () => channel.Below(before).ForEach(message => channel.Excuse(message, "a purge"))))
+        {
+            channel.Removed.UnionWith(channel.Seen.Keys.Where(sequence => sequence < before));
+        }
+    }
+
+    private async Task DeleteMessageAsync(Random random, Channel channel, long sequence)
+    {
+        if (await RunAsync(random, ["channel", "delete-message", NameOf(channel), $"{sequence}"], () => channel.Excuse(channel.Seen[sequence], "deleted")))
+        {
+            channel.Removed.Add(sequence);
+        }
+    }
+
+    /// <summary>A copy would count for a limit, so such a channel gets none.</summary>
+    private Task ResendAsync(Random random, Channel channel, long sequence) => channel.Rules.MaxMessages > 0
+        ? Task.CompletedTask
+        : RunAsync(random, ["channel", "resend", NameOf(channel), $"{sequence}"], () =>
+        {
+            var message = channel.Seen[sequence];
+            channel.Resent.Add(message);
+            channel.Stored.AllowRepeat(message);
+            channel.Readers.ForEach(reader => reader.Owed.Allow(message));
+        });
+
+    private Task ChangeDurableAsync(Random random, Subscriber subscriber)
+    {
+        if (subscriber.Reader is not { ConfirmedAt: not null, IsWildcard: false, Wish.Durable: { } durable, Channels: [{ Seen.Count: > 0 } channel] } reader)
+        {
+            return Task.CompletedTask;
+        }
+
+        if (reader.Wish.Queue is null && random.Chance(0.2))
+        {
+            return RunAsync(random, ["channel", "delete-durable", NameOf(channel), durable, "--force"], () => reader.Retire("its durable is deleted"));
+        }
+
+        var to = random.Chance(0.3) ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
+        return RunAsync(random, ["channel", "move-durable", NameOf(channel), durable, "--to", to == 0 ? "first" : $"{to}"], () =>
+        {
+            reader.Rewind();
+            channel.Below(to).Where(_ => to > 0).ToList().ForEach(message => reader.Excuse(message, "its durable is moved"));
+        });
+    }
+}

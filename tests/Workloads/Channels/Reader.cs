@@ -1,0 +1,174 @@
+using System.Web;
+using Bayou.Workloads.Clients.Stan;
+using Bayou.Workloads.Faults;
+using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
+
+namespace Bayou.Workloads.Channels;
+
+/// <summary>
+/// The account of one position in channels: a subscription, a durable or a queue group. A message has arrived when a subscriber acknowledges it or its dead
+/// letter is read, so one that is left unacknowledged is still owed.
+/// </summary>
+internal sealed class Reader
+{
+    private readonly World _world;
+    private readonly TimeSpan _askedAt;
+    private readonly long _newestSeen;
+    private readonly HashSet<(string Channel, long Sequence)> _unflagged = [];
+    private readonly HashSet<Message> _done = [];
+
+    public Reader(World world, Account account, string name, List<Channel> channels, StanSubscription wish, string? way)
+    {
+        (_world, Name, Channels, Wish, _askedAt, _newestSeen) = (world, name, channels, wish, world.Now, channels[0].Seen.Keys.LastOrDefault());
+        var kind = wish.Queue is null ? wish.Durable is null ? "subscription" : "durable" : wish.Durable is null ? "queue group" : "durable queue group";
+        Owed = world.Ledger.Open($"streaming {kind}", name, account, Promise.AtLeastOnce);
+        string?[] circumstances = [IsWildcard ? "by wildcard" : null, channels[0].Rules.MaxDeliveries > 0 ? "with dead letters" : null, way];
+        Owed.Circumstance = _ => circumstances.Any(static one => one is not null) ? string.Join(", ", circumstances.OfType<string>()) : null;
+
+        // A plain group begins again when its last member has left.
+        MayRewind = wish is { Queue: not null, Durable: null };
+    }
+
+    public string Name { get; }
+
+    public List<Channel> Channels { get; }
+
+    public StanSubscription Wish { get; }
+
+    public Destination Owed { get; }
+
+    public bool IsWildcard => Wish.Channel != Channels[0].Name;
+
+    /// <summary>When a subscriber first learned that it exists; null until then.</summary>
+    public TimeSpan? ConfirmedAt { get; private set; }
+
+    /// <summary>When it was given up; null while it is owed messages.</summary>
+    public TimeSpan? RetiredAt { get; private set; }
+
+    /// <summary>Whether its position may go back, so that messages come again as new ones.</summary>
+    public bool MayRewind { get; private set; }
+
+    /// <summary>The most by which the clocks of two servers differ.</summary>
+    private TimeSpan Skew => TimeSpan.FromSeconds(_world.Workloads.Any(static workload => workload is NemesisWorkload) ? 4.5 : 0.5);
+
+    public void Confirm()
+    {
+        if (ConfirmedAt is not null)
+        {
+            return;
+        }
+
+        ConfirmedAt = _world.Now;
+        foreach (var channel in Channels)
+        {
+            channel.Readers.Add(this);
+            channel.Messages.ForEach(message => Offer(channel, message));
+        }
+    }
+
+    /// <summary>Owes a message, allows it or does neither, by the start position. That was resolved between the first request and the first answer.</summary>
+    public void Offer(Channel channel, Message message)
+    {
+        var sequence = channel.SequenceOf(message);
+        var (isOwed, isBefore) = Wish.Start switch
+        {
+            StartPosition.First => (true, false),
+            StartPosition.NewOnly => (false, message.AcknowledgedAt < _askedAt),
+            StartPosition.LastReceived => (false, sequence < _newestSeen),
+            StartPosition.Sequence => (sequence >= Wish.StartSequence, sequence < Wish.StartSequence),
+            _ => (message.SentAt > ConfirmedAt - Wish.StartAgo + Skew, message.AcknowledgedAt < _askedAt - Wish.StartAgo - Skew),
+        };
+        if (isOwed || message.SentAt >= ConfirmedAt)
+        {
+            Owed.Expect(message);
+        }
+        else if (!isBefore || channel.Resent.Contains(message) || channel.Excused.Count > 0)
+        {
+            Owed.Allow(message);
+        }
+
+        if (channel.Excused.TryGetValue(message, out var reason))
+        {
+            Excuse(message, reason);
+        }
+    }
+
+    public void Excuse(Message message, string reason)
+    {
+        _done.Add(message);
+        Owed.Excuse(message, reason);
+    }
+
+    /// <summary>Lets all messages come as new ones.</summary>
+    public void Rewind()
+    {
+        MayRewind = true;
+        Channels.ForEach(channel => channel.Messages.ForEach(Owed.Allow));
+    }
+
+    /// <summary>Ends all its debts.</summary>
+    public void Retire(string reason)
+    {
+        RetiredAt ??= _world.Now;
+        Channels.ForEach(channel => channel.Readers.Remove(this));
+        Owed.Invited.Where(message => !Owed.IsFinished(message)).ToList().ForEach(message => Excuse(message, reason));
+    }
+
+    /// <summary>Judges a delivery as it comes, and returns its message; null if it is none of the ledger.</summary>
+    public Message? See(StanMessage delivery, string subscriber)
+    {
+        if (Channels.Find(channel => channel.Name == delivery.Channel) is not { } channel || channel.See(delivery) is not { } message)
+        {
+            _world.Ledger.Report($"{Owed.Kind}: gets what was never published", $"{Name} gets {Ledger.Excerpt(delivery.Payload)} {delivery}");
+            return null;
+        }
+
+        message.Note(subscriber, $"sees it {delivery}");
+
+        // A first delivery may come after its repetition, but there are no two first ones.
+        if (!delivery.IsRedelivered && !_unflagged.Add((channel.Name, delivery.Sequence)) && !MayRewind)
+        {
+            Owed.Report("repeated without the flag", message);
+        }
+
+        if (_world.Now < message.SentAt + channel.Rules.Delay - Skew)
+        {
+            Owed.Report("comes before its delay is over", message);
+        }
+
+        // A key goes on when its dead letter is stored, which may be read later.
+        if (channel.Rules is { OrderBy: not null, MaxDeliveries: 0 } && Wish.Queue is not null && !MayRewind && FindOvertaken(channel, message) is { } earlier)
+        {
+            message.Note(Name, $"has not acknowledged {earlier}, which has the same key");
+            Owed.Report("overtakes a message of its key", message);
+        }
+
+        return message;
+    }
+
+    public void Acknowledge(StanMessage delivery, Message message, string subscriber)
+    {
+        Owed.Receive(message.Payload, $"{delivery}");
+        Owed.Finish(message, subscriber);
+        _done.Add(message);
+        delivery.Acknowledge();
+    }
+
+    /// <summary>Counts a dead letter of this reader as the arrival of its message at a destination.</summary>
+    public void TakeLetter(StanMessage letter, Destination destination)
+    {
+        var origin = HttpUtility.ParseQueryString(letter.Reply.Split('?')[^1]);
+        if (origin["durable"] == Wish.Durable && destination.Receive(Channels[0].Unwrap(letter.Payload), $"as the letter {letter.Reply}") is { } message)
+        {
+            _world.Ledger.Count("streaming: dead letters");
+            if (int.Parse(origin["deliveries"]!, provider: null) < Channels[0].Rules.MaxDeliveries)
+            {
+                destination.Report("is given up too early", message);
+            }
+        }
+    }
+
+    private Message? FindOvertaken(Channel channel, Message message) => channel.Messages.Find(other =>
+        other.AcknowledgedAt < message.SentAt && channel.KeyOf(other) == channel.KeyOf(message) && !_done.Contains(other));
+}
