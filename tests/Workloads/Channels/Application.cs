@@ -29,7 +29,7 @@ internal sealed class Application(Workload workload, Site home, Site site, Accou
     private World World => workload.World;
 
     /// <summary>Heartbeats end a session only after minutes, unless the settings say otherwise.</summary>
-    private bool MayBeEvicted => World.Slowness > 1 || home.Settings["streaming"]!["hb_fail_count"] is not null;
+    private bool MayBeEvicted => World.Slowness > 1 || home.Settings.Block("streaming").Any(static key => key.Key is ['h', 'b', '_', ..]);
 
     /// <summary>Returns its session, and insists on a new one if that has ended.</summary>
     public async Task<StanClient> OpenAsync()

@@ -68,6 +68,9 @@ public sealed class Ledger
         _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}"));
     }
 
+    /// <summary>Takes no further findings.</summary>
+    internal void Seal() => _isFinal = true;
+
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);
 
     /// <summary>Notes a finding in place of all others, which may be its consequences.</summary>

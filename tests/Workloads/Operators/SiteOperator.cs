@@ -102,6 +102,30 @@ public sealed class SiteOperator(Workload workload, Site site)
             async () => (answer = await HttpAnswer.GetAsync(World, server, probe))?.Status == HttpAnswer.Ok);
     }
 
+    /// <summary>Waits until all probes are 200 and no group needs attention, as must happen by itself after the faults.</summary>
+    public async Task CheckHealthAsync()
+    {
+        foreach (var server in InTurn)
+        {
+            foreach (var probe in (string[])["/livez", "/startupz", "/readyz", "/healthz"])
+            {
+                await WaitForAsync(server, probe, "the faults");
+            }
+        }
+
+        var (state, page) = ("unknown", (JsonNode?)null);
+        if (!await World.EventuallyAsync(async () => (state = FindTrouble(page = await ReadAsync(site.Servers[0], "/bayou/groups"))) is null))
+        {
+            World.Ledger.Report($"cluster: a group stays {state} after the faults", $"{site}: {page?.ToJsonString()}");
+        }
+
+        static string? FindTrouble(JsonNode? page) => page is null
+            ? "unknown"
+            : page["groups"]!.AsArray().Select(static group => (bool)group!["quorum"]!
+                ? Array.Find(["damaged", "stopped", "moving", "under_replicated"], flag => (bool)group[flag]!)
+                : "without quorum").FirstOrDefault(static trouble => trouble is not null);
+    }
+
     /// <summary>Stops one process after the other, edits its own settings, starts it, and waits until it is ready.</summary>
     public async Task RestartEachAsync(Action<Server>? edit = null)
     {

@@ -6,51 +6,59 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Streams;
 
 /// <summary>A stream that keeps everything, with publishers that wait for each ack and a durable consumer that pulls.</summary>
-public sealed class EventLogWorkload(World world) : Workload(world)
+public class EventLogWorkload(World world) : Workload(world)
 {
-    private const string Stream = "EVENTS";
-    private const string Consumer = "reader";
+    protected const string Consumer = "reader";
 
-    private Site _site = null!;
-    private Account _account = null!;
     private Destination _stored = null!;
     private Destination _read = null!;
 
     public override double Share => 0.4;
 
+    protected virtual string Stream => "EVENTS";
+
+    /// <summary>First token of the stream's subjects.</summary>
+    protected virtual string Topic => "events";
+
+    protected virtual IReadOnlyList<Site> Sites => World.Sites;
+
+    protected Site Site { get; private set; } = null!;
+
+    protected Account Account { get; private set; } = null!;
+
     public override async Task SetUpAsync()
     {
-        (_site, _account) = (Random.Pick(World.Sites), Random.Pick(World.Accounts));
-        _stored = Ledger.Open("stream", Stream, _account, Promise.OnceInOrder);
-        _read = Ledger.Open("pull consumer", $"{Stream}.{Consumer}", _account, new Promise(Repeats.Flagged));
-        var owner = ConnectJetStream(_site, _account.Owner, "owner");
+        (Site, Account) = (Random.Pick(Sites), Random.Pick(World.Accounts));
+        _stored = Ledger.Open("stream", Stream, Account, Promise.OnceInOrder);
+        _read = Ledger.Open("pull consumer", $"{Stream}.{Consumer}", Account, new Promise(Repeats.Flagged));
+        var owner = ConnectJetStream(Site, Account.Owner, "owner");
         await owner.CreateStreamAsync(new JsonObject
         {
             ["name"] = Stream,
-            ["subjects"] = new JsonArray("events.>"),
-            ["num_replicas"] = _site.Replicas,
-            ["placement"] = _site.Placement,
+            ["subjects"] = new JsonArray($"{Topic}.>"),
+            ["num_replicas"] = Site.Replicas,
+            ["placement"] = Site.Placement,
             ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
         });
         await owner.CreateConsumerAsync(
             Stream,
             new JsonObject { ["durable_name"] = Consumer, ["ack_policy"] = "explicit", ["ack_wait"] = JetStreamClient.Nanoseconds(Random.Seconds(1, 8)) });
-        Tell($"has {Stream} at {_site} in {_account}");
+        Tell($"has {Stream} at {Site} in {Account}");
         Detach(ReadAsync(owner, _read, World.Ended));
     }
 
     public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()));
 
-    public override Task SettleAsync() => ConnectJetStream(_site, _account.Owner, "auditor").ReadIntoAsync(Stream, _stored);
+    public override Task SettleAsync() => ConnectJetStream(Site, Account.Owner, "auditor").ReadIntoAsync(Stream, _stored);
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
-        if (backup.Original != _site)
+        if (backup.Original != Site)
         {
             return;
         }
 
-        var (auditor, read) = (ConnectJetStream(backup.Copy, _account.Owner, "auditor"), _read.InBackup(backup, Promise.AtLeastOnce));
+        var (auditor, read) = (ConnectJetStream(backup.Copy, Account.Owner, "auditor"), _read.InBackup(backup, Promise.AtLeastOnce));
         await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
         using var drained = new CancellationTokenSource();
         var reading = ReadAsync(auditor, read, drained.Token);
@@ -62,10 +70,10 @@ public sealed class EventLogWorkload(World world) : Workload(world)
 
     private async Task PublishAsync()
     {
-        var publisher = ConnectJetStream(_site, _account.Owner, "publisher");
+        var publisher = ConnectJetStream(Site, Account.Owner, "publisher");
         while (await PauseAsync(0.3))
         {
-            var message = Ledger.Issue(publisher.Name, _account, $"events.{Random.Next(5)}", Random.Size(1, 2000));
+            var message = Ledger.Issue(publisher.Name, Account, $"{Topic}.{Random.Next(5)}", Random.Size(1, 2000));
             _stored.Expect(message);
             _read.Expect(message);
             await publisher.PublishAsync(message);

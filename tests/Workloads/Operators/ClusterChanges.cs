@@ -1,0 +1,198 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Sites;
+using Bayou.Workloads.Stages;
+
+namespace Bayou.Workloads.Operators;
+
+/// <summary>
+/// The procedures of <c>change-cluster.md</c> and <c>lost-servers.md</c> in <c>docs/operate</c>, for a cluster of at least three. A server that is removed
+/// joins again with an empty disk, since the clients of other workloads may keep to it.
+/// </summary>
+internal sealed class ClusterChanges(SiteOperator hands, Random random)
+{
+    private const string OnlyCopy = "has the only copy of";
+
+    private World World => hands.World;
+
+    private Site Site => hands.Site;
+
+    public async Task DrainAsync(Server server)
+    {
+        await RunWaitingAsync("drain", server.Name);
+        if (random.Chance(0.5))
+        {
+            await hands.HoldAsync(server, server.Machine.StopAsync);
+        }
+
+        await PauseAsync();
+        await AdmitAsync(server, random.Pick(Site.Servers));
+    }
+
+    public Task BalanceAsync() => RunWaitingAsync("balance");
+
+    public async Task AddServerAsync()
+    {
+        var (peer, number) = (Site.Servers[0], Site.Servers.Count + 1);
+        var server = World.AddServer(Site, $"{Site}-{number}");
+        if (peer.Settings["streaming"]?["cluster"] is not null)
+        {
+            server.Settings.Block("streaming").Block("cluster")["node_id"] = server.Name;
+        }
+
+        if (Site.Settings["jetstream"]!["unique_tag"] is not null)
+        {
+            server.Settings.List("server_tags").Add($"az:{number}");
+        }
+
+        server.Start();
+        await InterruptAsync(server);
+        await hands.WaitForAsync(server, "/readyz", "a server is added");
+        await AdmitAsync(server, peer);
+        World.Ledger.Count("operations: server added");
+    }
+
+    /// <summary>Ends a server, and replaces its disk if the others have all that it had. It may be removed as a lost one first.</summary>
+    public async Task ReplaceDiskAsync(Server server, bool isRemoved)
+    {
+        var (asked, isReplaced) = (OtherThan(server), false);
+        await hands.HoldAsync(server, async () =>
+        {
+            await (random.Chance(0.5) ? server.Machine.KillAsync() : server.Machine.StopAsync());
+            await World.WaitAsync(2);
+            if (!await LosesNothingAsync(server, asked))
+            {
+                return;
+            }
+
+            if (isRemoved)
+            {
+                await hands.HoldAsync(asked, async () => isReplaced = await RemoveHeldAsync(server, asked));
+            }
+            else
+            {
+                server.Machine.ReplaceDisk();
+                isReplaced = true;
+            }
+        });
+        await (isReplaced ? RejoinAsync(server, asked, isRemoved ? "a lost server is removed" : "a disk is replaced") : Task.CompletedTask);
+    }
+
+    /// <summary>Removes a live server, which hands over what it has.</summary>
+    public async Task RemoveAsync(Server server)
+    {
+        var (asked, isRemoved) = (OtherThan(server), false);
+        await hands.HoldAsync(server, () => hands.HoldAsync(asked, async () =>
+        {
+            var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
+            isRemoved = plan.IsDone && plan.Output.Contains("as soon as others have", StringComparison.Ordinal) && await RemoveHeldAsync(server, asked);
+        }));
+        await (isRemoved ? RejoinAsync(server, asked, "a live server is removed") : Task.CompletedTask);
+    }
+
+    private static bool IsGone(CommandResult result) => result.Errors.Contains("was removed", StringComparison.Ordinal);
+
+    private Server OtherThan(Server server) => random.Pick(Site.Servers.FindAll(other => other != server));
+
+    private Task<bool> PauseAsync() => World.WaitAsync(random.Seconds(0.05, 8) * World.Slowness, World.StormEnded);
+
+    /// <summary>Runs a command that waits until its change is done, unless it is killed.</summary>
+    private Task<CommandResult> RunWaitingAsync(params string[] words) =>
+        hands.RunAsync(random.Pick(Site.Servers), ["cluster", .. words, "--timeout", "10"], random.Chance(0.25) ? random.Seconds(0.001, 0.5) : null);
+
+    /// <summary>Kills a server, now and then, while it copies.</summary>
+    private async Task InterruptAsync(Server server)
+    {
+        if (random.Chance(0.3))
+        {
+            await World.WaitAsync(random.Seconds(0.3, 2).TotalSeconds);
+            hands.Workload.Tell($"kills {server} half way");
+            await hands.HoldAsync(server, server.Machine.KillAsync);
+        }
+    }
+
+    /// <summary>Insists on <c>cluster add</c>, which also ends a drain or a removal; false if the server has been removed.</summary>
+    private async Task<bool> AdmitAsync(Server server, Server asked, bool mayBeGone = false)
+    {
+        var result = new CommandResult(CommandResult.Killed, "", "");
+        await hands.RequireAsync("operator: cluster add never succeeds", () => $"{server} at {asked}: {result.Errors}", async () =>
+        {
+            result = await hands.RunAsync(asked, ["cluster", "add", server.Name, "--no-wait"]);
+            return result.IsDone || (mayBeGone && IsGone(result));
+        });
+        return result.IsDone;
+    }
+
+    /// <summary>Whether the manual says so for a server that is down: the dry run warns of no loss, and each group keeps at least half of its copies.</summary>
+    private async Task<bool> LosesNothingAsync(Server server, Server asked)
+    {
+        var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
+        return plan.IsDone && !$"{plan.Output}{plan.Errors}".Contains(OnlyCopy, StringComparison.Ordinal)
+            && await hands.ReadAsync(asked, "/bayou/groups") is { } page && page["groups"]!.AsArray().All(group => KeepsEnough(group!));
+
+        bool KeepsEnough(JsonNode group)
+        {
+            var replicas = group["replicas"]!.AsArray();
+            var others = replicas.Where(replica => (string?)replica!["node_id"] != server.Name).ToList();
+            return others.Count == replicas.Count
+                || (!(bool)group["moving"]! && others.Exists(static replica => (bool)replica!["voter"]!)
+                    && others.TrueForAll(static replica => (string?)replica!["state"] == "ok"));
+        }
+    }
+
+    /// <summary>
+    /// Removes a server, or changes its mind half way, and returns whether it is gone; its disk is then empty. The asked server is held too, so that no request
+    /// waits there and comes late.
+    /// </summary>
+    private async Task<bool> RemoveHeldAsync(Server server, Server asked)
+    {
+        server.MayDie = true;
+        asked.Logged += WatchForLoss;
+        var patience = random.Pick("0", "1", "20", "20", "20");
+        await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--timeout", patience], random.Chance(0.15) ? random.Seconds(0.001, 0.5) : null);
+        if (server.Machine.IsRunning && random.Chance(0.3))
+        {
+            hands.Workload.Tell($"kills {server} half way");
+            await server.Machine.KillAsync();
+        }
+
+        server.Start();
+        await PauseAsync();
+        var isGone = !await AdmitAsync(server, asked, mayBeGone: true);
+        asked.Logged -= WatchForLoss;
+        if (isGone)
+        {
+            await hands.RequireAsync("operator: a removed server never stops", () => $"{server}", () => Task.FromResult(!server.Machine.IsRunning));
+            server.Machine.ReplaceDisk();
+        }
+
+        return isGone;
+
+        // A cut between the dry run and the command turns a live server into a lost one.
+        void WatchForLoss(string line)
+        {
+            if (line.Contains(OnlyCopy, StringComparison.Ordinal))
+            {
+                World.GiveUp(line);
+            }
+        }
+    }
+
+    /// <summary>Waits for a server with an empty disk, by either of the probes that the manual names.</summary>
+    private async Task RejoinAsync(Server server, Server asked, string after)
+    {
+        hands.Workload.Tell($"starts {server} with an empty disk");
+        await InterruptAsync(server);
+        var probe = random.Pick("/healthz", "/readyz");
+        await hands.WaitForAsync(server, probe, after);
+        if (probe == "/healthz" && await hands.ReadAsync(server, "/bayou/cluster") is { } page && !(bool)page["formed"]!
+            && await hands.ReadAsync(server, probe) is not null && (bool?)(await hands.ReadAsync(server, "/bayou/cluster"))?["formed"] == false)
+        {
+            var block = server.Settings["streaming"]?["cluster"] is null ? "" : ", with a cluster block in streaming";
+            World.Ledger.Report($"replaced server: /healthz is 200 before it has joined{block}", $"{server}: {page.ToJsonString()}");
+        }
+
+        await hands.WaitForAsync(server, "/readyz", after);
+        await AdmitAsync(server, asked);
+        World.Ledger.Count($"operations: {after}");
+    }
+}
