@@ -13,7 +13,10 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
 {
     private const string Administration = "/bayou/";
 
-    private static readonly string[] Texts = ["/", "/metrics", "/metrics/jetstream", "/metrics/consumers", "/livez", "/readyz", "/startupz", "/streaming"];
+    private static readonly string[] Texts = ["/", "/metrics/jetstream", "/livez", "/readyz", "/startupz", "/streaming"];
+
+    /// <summary>Texts of the telemetry, which listens to all meters of its process, so that a simulated server has none.</summary>
+    private static readonly string[] Metrics = ["/metrics", "/metrics/consumers"];
 
     /// <summary>Pages for administrators alone.</summary>
     private static readonly string[] Contents = ["/bayou/keys", "/bayou/messages"];
@@ -38,16 +41,18 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
 
     public override double Share => 0.15;
 
+    private string[] Offered => World.Stage.IsSimulated ? Pages : [.. Pages, .. Metrics];
+
     public override async Task RunAsync()
     {
         while (await PauseAsync(1))
         {
             var site = Random.Pick(World.Sites);
-            var page = Random.Pick<string>([.. Pages, .. Random.Chance(0.3) ? await ListDetailsAsync(site, most: 5) : []]);
+            var page = Random.Pick<string>([.. Offered, .. Random.Chance(0.3) ? await ListDetailsAsync(site, most: 5) : []]);
             await (Random.Next(5) switch
             {
                 0 => AskSystemAsync(site, Random.Pick(SystemRequests)),
-                1 when IsOfAdministration(page) => AskAsync(site, page),
+                1 when IsAtClientPort(page) => AskAsync(site, page),
                 _ => GetAsync(Random.Pick(IsOfAdministration(page) ? site.Servers : site.Processes), page),
             });
         }
@@ -57,11 +62,11 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
     {
         await Task.WhenAll(World.Sites.Select(site => new SiteOperator(this, site).CheckHealthAsync()));
         var hands = new SiteOperator(this, Random.Pick(World.Sites));
-        foreach (var page in Pages.Concat(await ListDetailsAsync(hands.Site, most: 2)))
+        foreach (var page in Offered.Concat(await ListDetailsAsync(hands.Site, most: 2)))
         {
             var server = Random.Pick(IsOfAdministration(page) ? hands.Site.Servers : hands.Site.Processes);
             await RequireAsync(hands, PathOf(page), () => GetAsync(server, page));
-            if (IsOfAdministration(page) && Random.Chance(0.5))
+            if (IsAtClientPort(page) && Random.Chance(0.5))
             {
                 await RequireAsync(hands, $"{PathOf(page)} through the client port", () => AskAsync(hands.Site, page));
             }
@@ -81,6 +86,8 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
     private static string PathOf(string page) => page.Split('?')[0];
 
     private static bool IsOfAdministration(string page) => page.StartsWith(Administration, StringComparison.Ordinal);
+
+    private static bool IsAtClientPort(string page) => IsOfAdministration(page) && !page.EndsWith(".json", StringComparison.Ordinal);
 
     private async Task RequireAsync(SiteOperator hands, string what, Func<Task<HttpAnswer?>> read)
     {
@@ -141,7 +148,7 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
         {
             Ledger.Report($"monitoring: {what} answers {answer.Status}", $"{where}: {answer}");
         }
-        else if (answer is { Status: HttpAnswer.Ok } && !Texts.Contains(what) && answer.ReadJson() is null)
+        else if (answer is { Status: HttpAnswer.Ok } && !Texts.Concat(Metrics).Contains(what) && answer.ReadJson() is null)
         {
             Ledger.Report($"monitoring: {what} is no JSON", $"{where}: {answer}");
         }
