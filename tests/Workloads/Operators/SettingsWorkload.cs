@@ -55,7 +55,7 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("bayou.majority_timeout", ["500ms", "5s"]),
         ("bayou.start_buffer", [1 << 16, 4 << 20]),
         ("bayou.scrub_interval", ["0s", "24h"]),
-        ("bayou.compaction_rate", [1 << 17, 1 << 20]),
+        ("bayou.compaction_rate", [1 << 20, 4 << 20]),
         ("bayou.write_once", [0, 1024, 8192]),
         ("bayou.compress_streams", [false]),
     ];
