@@ -54,7 +54,7 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("bayou.request_timeout", ["3s", "15s"]),
         ("bayou.majority_timeout", ["500ms", "5s"]),
         ("bayou.start_buffer", [1 << 16, 4 << 20]),
-        ("bayou.scrub_interval", ["0s", "24h"]),
+        ("bayou.scrub_interval", ["0s", "20s", "2m"]),
         ("bayou.compaction_rate", [1 << 20, 4 << 20]),
         ("bayou.write_once", [0, 1024, 8192]),
         ("bayou.compress_streams", [false]),
