@@ -6,7 +6,6 @@ using Bayou.Grains.Migration;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Silo.Backups;
-using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Migration;
 

@@ -173,8 +173,6 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
     /// <summary>By the name and not by the object, so that tables of accounts have the same order in each run of a simulation.</summary>
     public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Name);
 
-    public override bool Equals(object? obj) => ReferenceEquals(this, obj);
-
     private TimeSpan Pace(PublishPace pace, long count, long? perSecond, string limit)
     {
         var pause = perSecond is { } rate ? pace.Take(count, rate) : TimeSpan.Zero;

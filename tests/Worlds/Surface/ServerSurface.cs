@@ -10,7 +10,7 @@ namespace Bayou.Worlds.Surface;
 /// <param name="Sign">Pattern of the entries of a world's usage that show it; null for an entry of the same name.</param>
 internal sealed record SurfaceItem(string Name, string? Sign = null);
 
-/// <summary>All that clients and operators can use of the server. It is read from the schema and the sources, so whatever is added there appears here.</summary>
+/// <summary>All that clients and operators can use of the server. It is read from the schema and the sources, so each new part appears here.</summary>
 internal static class ServerSurface
 {
     private static readonly string Root =

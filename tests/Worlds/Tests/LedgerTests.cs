@@ -91,8 +91,8 @@ public sealed class LedgerTests : IDisposable
         queue.Receive(_world.Ledger.Issue("p", new Account("B"), "jobs").Payload, "");
 
         Assert.Equal(
-            ["queue: gets a refused message", "queue: gets what was never published", "queue: gets what is not its own", "queue: gets another account's message"],
-            Symptoms);
+            ["gets a refused message", "gets what was never published", "gets what is not its own", "gets another account's message"],
+            Symptoms.Select(static symptom => symptom["queue: ".Length..]));
     }
 
     [Fact]

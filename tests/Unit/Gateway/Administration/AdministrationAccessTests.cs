@@ -93,7 +93,8 @@ public sealed class AdministrationAccessTests
     }
 
     private static AdministrationRefusal? Refuse(GatewayOptions options, string? remote, string? origin = null, string? authorization = null) =>
-        new AdministrationAccess(new ReloadableSettings(options, TimeProvider.System)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
+        new AdministrationAccess(new ReloadableSettings(options, TimeProvider.System))
+            .Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
 
     private static string Basic(string login) => "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(login));
 }

@@ -56,7 +56,8 @@ public sealed class StreamCatalogTests
         var (grains, time) = (DispatchProxy.Create<IGrainFactory, WatchedStreams>(), new FakeTimeProvider());
         var watches = ((WatchedStreams)grains).Watches.Reader;
         using var catalog = new StreamCatalog(
-            new AccountTable(new SubjectRouter(), TimeProvider.System), grains, Idle, InterestScope.OwnClients, new ClientGate(default, time), time, NullLogger.Instance);
+            new AccountTable(new SubjectRouter(), TimeProvider.System), grains, Idle, InterestScope.OwnClients, new ClientGate(default, time), time,
+            NullLogger.Instance);
         _ = catalog.FollowAsync();
         (await watches.ReadAsync(TestContext.Current.CancellationToken)).Answer.SetResult(new CatalogUpdate(1, [], IsComplete: true, Count: 0));
         await watches.ReadAsync(TestContext.Current.CancellationToken);

@@ -25,7 +25,8 @@ public sealed class ConnectionLoginTests : IDisposable
     private readonly ConnectionLogin _login;
 
     public ConnectionLoginTests() => _login = new ConnectionLogin(_device, new LoginServices(
-        _settings, new AccountTable(new SubjectRouter(), TimeProvider.System), _passwords, Callouts: null!, new RefusalCounts(), TimeProvider.System, NullLogger.Instance));
+        _settings, new AccountTable(new SubjectRouter(), TimeProvider.System), _passwords, Callouts: null!, new RefusalCounts(), TimeProvider.System,
+        NullLogger.Instance));
 
     public void Dispose()
     {

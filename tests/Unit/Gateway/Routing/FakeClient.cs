@@ -23,7 +23,8 @@ internal sealed class FakeClient : IDisposable
         var deadline = new WriteDeadline(Time, TimeSpan.FromSeconds(10), () => Connection!.Close(ClosedReason.SlowConsumerWriteDeadline));
         Outbound = new OutboundQueue(Transport, deadline, maxPendingBytes, Time);
         Connection = new ClientConnection(
-            new ConnectionId(id), Transport, Outbound, new Account(AccountNames.Global, router, TimeProvider.System), new ConnectionStatistics(Moment.Now(Time)));
+            new ConnectionId(id), Transport, Outbound, new Account(AccountNames.Global, router, TimeProvider.System),
+            new ConnectionStatistics(Moment.Now(Time)));
     }
 
     public FakeTimeProvider Time { get; }

@@ -3,7 +3,7 @@ using Bayou.Hosting.Stores;
 using Bayou.Silo.Backups;
 using Bayou.Silo.Migration;
 
-namespace Bayou.Silo.Commands;
+namespace Bayou.Silo;
 
 /// <summary>Time, network, files and stores of the commands for backups, restores and the monitoring port, so that a simulation can replace them.</summary>
 internal sealed record CommandEnvironment
