@@ -418,7 +418,10 @@ build_mutants() { check "Build of the mutants" build tests/Mutants; }
 
 all() { before_landing install_programs -trait- Stage=long -trait- Stage=extended; }
 
-ci() { before_landing install_extended -trait- Stage=long; }
+ci() {
+  suite_timeout=2700 # Each suite runs two stages.
+  before_landing install_extended -trait- Stage=long
+}
 
 extended() {
   install_extended

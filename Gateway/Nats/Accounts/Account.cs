@@ -12,6 +12,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
 
     private readonly PublishPace _messagePace = new(time);
     private readonly PublishPace _bytePace = new(time);
+    private readonly int _hash = StringComparer.Ordinal.GetHashCode(name);
     private LimitedUsers? _limitedUsers;
     private volatile ServiceImport[] _serviceImports = [];
     private volatile AccountOptions? _options;
@@ -171,7 +172,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
     public override string ToString() => Name;
 
     /// <summary>By the name and not by the object, so that tables of accounts have the same order in each run of a simulation.</summary>
-    public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Name);
+    public override int GetHashCode() => _hash;
 
     private TimeSpan Pace(PublishPace pace, long count, long? perSecond, string limit)
     {

@@ -165,9 +165,9 @@ public sealed class ReloadPlanTests
         var options = Loading.Options(Users).Gateway;
         var settings = GatewaySettings.Of(options, TimeProvider.System);
         var first = settings.Authenticators;
-        Assert.Same(first, settings.Next(options with { MaxPayloadBytes = 10 }).Authenticators);
-        Assert.NotSame(first, settings.Next(options with { Users = [.. options.Users] }).Authenticators);
-        Assert.NotSame(first, settings.Next(options with { Users = [], AuthToken = "t" }).Authenticators);
+        Assert.Same(first, settings.Next(options with { MaxPayloadBytes = 10 }, TimeProvider.System).Authenticators);
+        Assert.NotSame(first, settings.Next(options with { Users = [.. options.Users] }, TimeProvider.System).Authenticators);
+        Assert.NotSame(first, settings.Next(options with { Users = [], AuthToken = "t" }, TimeProvider.System).Authenticators);
     }
 
     /// <summary>Only options that can be set are compared: one that a constructor sets would change without notice.</summary>

@@ -56,7 +56,7 @@ public sealed class ConnectionLoginTests : IDisposable
             "single" => new GatewayOptions { User = "sensor", Password = "secret" },
             "token" => new GatewayOptions { AuthToken = "token" },
             _ => new GatewayOptions(),
-        }));
+        }, TimeProvider.System));
         var claims = new ConnectOptions { User = "sensor", Password = "secret", AuthToken = "token", NKey = "UANOTHER" };
         Assert.Equal(ProtocolError.None, _login.Judge(claims).Error);
         Assert.Equal(expected, _device.User);
@@ -73,7 +73,7 @@ public sealed class ConnectionLoginTests : IDisposable
     public void ReloadThatChangesThePassword_DismissesTheConnection()
     {
         _login.Judge(new ConnectOptions { User = "sensor", Password = "secret" });
-        _settings.Replace(_settings.Now.Next(new GatewayOptions { Users = [Sensor with { Password = "other" }] }));
+        _settings.Replace(_settings.Now.Next(new GatewayOptions { Users = [Sensor with { Password = "other" }] }, TimeProvider.System));
         _login.JudgeAgain();
         Assert.Equal(ProtocolError.AuthorizationViolation, _device.Notice);
     }
