@@ -94,8 +94,8 @@ internal sealed class Truck
         var largest = (Site.Settings["max_payload"] is JsonValue set && set.TryGetValue(out int bytes) ? bytes : UsualMaxPayload) - RoomForHeaders;
         return Task.WhenAll(
             EditAsync(),
-            DriveAsync(Random.Pick(Ids.None, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
-            DriveAsync(Random.Pick(Ids.None, Ids.Unique), 1, () => (DrawSubject(), Random.Size(1, 1000))),
+            DriveAsync(Random.Pick(Ids.None, ids, ids, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
+            DriveAsync(Random.Pick(Ids.None, Ids.Unique, ids), 1, () => (DrawSubject(), Random.Size(1, 1000))),
             _hasCamera ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 4, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
 
         int DrawPhotoSize() => Random.Chance(0.5) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
@@ -149,7 +149,7 @@ internal sealed class Truck
             var (subject, size) = draw();
             var message = Ledger.Issue(device.Name, _account, subject, size);
             var id = ids == Ids.None ? null : message.Name;
-            if (ids == Ids.UsedAgain && used.FindLastIndex(one => World.Now - one.At > Forgotten) is >= 0 and var place && Random.Chance(0.5))
+            if (ids == Ids.UsedAgain && used.FindLastIndex(one => World.Now - one.At > Forgotten) is >= 0 and var place && Random.Chance(0.8))
             {
                 id = used[place].Id;
                 used.RemoveAt(place);
