@@ -39,7 +39,7 @@ internal sealed class Truck
     {
         (_workload, Site, _account) = (workload, site, account);
         _forwarded = _subjects = [$"trips.{site}.position.*", $"trips.{site}.photo", $"trips.{site}.debug.>"];
-        (_isEdited, _hasCamera, _replicas) = (Random.Chance(0.45), Random.Chance(0.4), Math.Min(3, site.Servers.Count));
+        (_isEdited, _hasCamera, _replicas) = (Random.Chance(0.45), Random.Chance(0.55), Math.Min(3, site.Servers.Count));
         _forward = new JsonObject { ["subjects"] = _subjects.ToJson() };
         AddAtTimes(0.6, "max_in_flight", Random.Pick(1, 1, 2, 7, 1000));
         AddAtTimes(0.8, "max_bytes", Random.Pick(_hasCamera ? 3_000_000 : 5_000, 30_000_000, 30_000_000));
@@ -96,7 +96,7 @@ internal sealed class Truck
             EditAsync(),
             DriveAsync(Random.Pick(Ids.None, ids, ids, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
             DriveAsync(Random.Pick(Ids.None, Ids.Unique, ids), 1, () => (DrawSubject(), Random.Size(1, 1000))),
-            _hasCamera ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 4, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
+            _hasCamera ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 3, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
 
         int DrawPhotoSize() => Random.Chance(0.5) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
 
