@@ -17,9 +17,14 @@ internal sealed class SimulatedStage : IStage, IDisposable
 {
     public static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    /// <summary>Share of the commands that come over a long line. Traffic changes things between two of their requests.</summary>
+    private const double FarShare = 0.4;
+
     private static readonly IPAddress ClientsAddress = AddressOf(1);
     private static readonly IPAddress OperatorAddress = AddressOf(2);
+    private static readonly IPAddress FarOperatorAddress = AddressOf(3);
 
+    private readonly Random _random;
     private readonly VirtualProcess _clients;
     private readonly INetwork _clientsNetwork;
     private readonly VirtualClock _clock;
@@ -31,7 +36,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
     /// <param name="pool">Null for a stage on which no server is started.</param>
     public SimulatedStage(int seed, VirtualThreadPool? pool)
     {
-        Seed = seed;
+        (Seed, _random) = (seed, Draws.For(seed, nameof(SimulatedStage)));
         if (pool is not null)
         {
             pool.Clear();
@@ -70,6 +75,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
     {
         var machine = new SimulatedMachine(this, name, AddressOf(10 + _machines.Count));
         Internet.AddName(machine.Host, machine.Ip);
+        Internet.SetDelay(FarOperatorAddress, machine.Ip, _random.Seconds(0.005, 0.3));
         _machines.Add(machine);
         return machine;
     }
@@ -99,7 +105,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
         {
             Faulted = crash => Tell(() => result.TrySetResult(new CommandResult(CommandResult.Crashed, "", $"Unhandled exception. {crash}"))),
         };
-        var network = Internet.Attach(OperatorAddress, process);
+        var network = Internet.Attach(_random.Chance(FarShare) ? FarOperatorAddress : OperatorAddress, process);
         _running.Add(process);
         try
         {
