@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Ledgers;
-using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Backups;
@@ -14,8 +13,13 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 {
     private readonly StreamPast _past = new(workload.World, name);
     private readonly List<Message> _messages = [];
+    private readonly List<Message> _lost = [];
     private readonly int _count = random.Size(5, 80);
     private readonly int _size = random.Chance(0.1) ? random.Size(8 << 10, 32 << 10) : random.Size(10, 2000);
+    private StreamKeeper _keeper = null!;
+    private JsonObject _config = null!;
+    private StreamBackup? _backup;
+    private Task _publishing = Task.CompletedTask;
     private string? _limit;
     private bool _isPublishing;
     private bool _discardsOld;
@@ -28,32 +32,35 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
     private Account Account => publisher.Nats.Login.Account;
 
-    public async Task LiveAsync(JetStreamClient first, JetStreamClient second, bool changesKey)
+    /// <summary>Creates the stream, fills it, and tries once to back it up. Its publisher may go on until <see cref="RestoreAsync"/> is over.</summary>
+    public async Task BackUpAsync(JetStreamClient client, bool isBeforeNewKey)
     {
         // A key makes messages larger, which matters most under a limit of bytes.
-        _limit = changesKey && random.Chance(0.6) ? "max_bytes" : random.Pick(null, null, "max_msgs", "max_bytes");
-        var (keeper, isLimitedLater) = (new StreamKeeper(workload, site, first, _past), _limit is not null && random.Chance(changesKey ? 0.8 : 0.3));
-        var config = DrawConfig(isLimitedLater ? null : _limit);
+        _limit = isBeforeNewKey && random.Chance(0.5) ? "max_bytes" : random.Pick(null, null, "max_msgs", "max_bytes");
+        var isLimitedLater = _limit is not null && random.Chance(isBeforeNewKey ? 0.8 : 0.3);
+        (_keeper, _config) = (new StreamKeeper(workload, site, client, _past), DrawConfig(isLimitedLater ? null : _limit));
         var (way, consumers) = (random.Pick(BackupWay.Snapshot, BackupWay.Snapshot, BackupWay.File, BackupWay.Generation), random.Pick(0, 0, 1, 3, 10));
-        workload.Tell($"has {config.ToJsonString()} with {consumers} consumers");
-        await first.CreateStreamAsync(config);
+        workload.Tell($"has {_config.ToJsonString()} with {consumers} consumers");
+        await client.CreateStreamAsync(_config);
         for (var number = 1; number <= consumers; number++)
         {
-            await first.CreateConsumerAsync(name, new JsonObject { ["durable_name"] = $"reader{number}", ["ack_policy"] = "explicit" });
+            await client.CreateConsumerAsync(name, new JsonObject { ["durable_name"] = $"reader{number}", ["ack_policy"] = "explicit" });
         }
 
         await PublishAsync(_count);
-        await (isLimitedLater ? LimitAsync(first, config) : Task.CompletedTask);
+        await (isLimitedLater ? LimitAsync(client) : Task.CompletedTask);
         _isPublishing = random.Chance(0.6) && !_discardsOld;
-        var publishing = KeepPublishingAsync(new Random(random.Next()));
-        if (workload.Step($"backs {name} up as a {way}") && await keeper.BackUpAsync(way, random) is { } backup)
-        {
-            await (changesKey && workload.Step($"gives {site} a new key") ? workload.ChangeKeyAsync(site) : Task.CompletedTask);
-            await RestoreAsync(keeper, new StreamKeeper(workload, site, second, _past), backup, config);
-        }
+        _publishing = KeepPublishingAsync(new Random(random.Next()));
+        _backup = workload.Step($"backs {name} up as a {way}") ? await _keeper.BackUpAsync(way, random) : null;
+    }
 
+    /// <summary>Replaces the stream by its backup, if it has a good one.</summary>
+    /// <param name="second">Client of the second operator.</param>
+    public async Task RestoreAsync(JetStreamClient second)
+    {
+        await (_backup is null ? Task.CompletedTask : ReplaceAsync(_backup, new StreamKeeper(workload, site, second, _past)));
         _isPublishing = false;
-        await publishing;
+        await _publishing;
         await PublishAsync(_discardsOld ? 0 : random.Next(4));
     }
 
@@ -66,12 +73,15 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         stored.Circumstance = message => CircumstanceOf(message.AcknowledgedAt <= restore?.Backup.BegunAt ? restore : null);
         foreach (var message in _messages.Where(message => message.SentAt <= ended))
         {
-            (_past.Owes(message, begun, ended) ? stored.Expect : (Action<Message>)stored.Allow)(message);
+            (_past.Owes(message, begun, ended) && !_lost.Contains(message) ? stored.Expect : (Action<Message>)stored.Allow)(message);
         }
 
         var info = await auditor.InsistAsync($"STREAM.INFO.{name}");
         await (info.Error == ApiAnswer.StreamNotFound ? Task.CompletedTask : auditor.ReadIntoAsync(name, stored));
         stored.Close();
+
+        // A loss that the stream itself shows is no fault of the backups of its site.
+        _lost.AddRange(backup is null ? stored.Missing : []);
         if (backup is null && stored.Invited.Count(stored.HasArrived) is var count && count < restore?.Messages)
         {
             workload.Ledger.Report(
@@ -88,14 +98,14 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         : null;
 
     /// <summary>Gives the filled stream a limit that would drop its oldest messages, with room for all that it has. It gets no more of them.</summary>
-    private async Task LimitAsync(JetStreamClient client, JsonObject config)
+    private async Task LimitAsync(JetStreamClient client)
     {
         var room = random.Pick(1, 1, 1.01, 1.1, 2);
         if (_messages.TrueForAll(static message => message.AcknowledgedAt is not null) && workload.Step($"sets {_limit} of {name} to {room} times its content"))
         {
             var state = (await client.RequireAsync($"STREAM.INFO.{name}"))["state"]!;
-            (config["discard"], config[_limit!], _discardsOld) = ("old", (long)(room * (long)state[_limit == "max_bytes" ? "bytes" : "messages"]!), true);
-            await client.RequireAsync($"STREAM.UPDATE.{name}", config);
+            (_config["discard"], _config[_limit!], _discardsOld) = ("old", (long)(room * (long)state[_limit == "max_bytes" ? "bytes" : "messages"]!), true);
+            await client.RequireAsync($"STREAM.UPDATE.{name}", _config);
         }
     }
 
@@ -120,7 +130,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         return config;
     }
 
-    private async Task RestoreAsync(StreamKeeper keeper, StreamKeeper other, StreamBackup backup, JsonObject config)
+    private async Task ReplaceAsync(StreamBackup backup, StreamKeeper other)
     {
         var rival = _discardsOld ? random.Pick(Rival.None, Rival.Restores) : random.Pick(Rival.None, Rival.Restores, Rival.Creates, Rival.Creates);
         var (looks, delay, own) = (random.Chance(0.6) ? 100 : 0, random.Seconds(0.0002, 0.02), random.Next());
@@ -129,12 +139,12 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
             return;
         }
 
-        await keeper.DeleteAsync();
+        await _keeper.DeleteAsync();
         var meddling = Task.FromResult(false);
-        var isRestored = await keeper.RestoreAsync(backup, random, storing: () => meddling = MeddleAsync());
+        var isRestored = await _keeper.RestoreAsync(backup, random, storing: () => meddling = MeddleAsync());
         if (!await meddling && !isRestored)
         {
-            await keeper.ReplaceAsync(backup, random);
+            await _keeper.ReplaceAsync(backup, random);
         }
 
         // Returns whether the second operator has left a stream that works.
@@ -158,7 +168,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
             }
 
             var wasThere = await other.DeleteAsync();
-            var created = await other.Client.CallAsync($"STREAM.CREATE.{name}", config);
+            var created = await other.Client.CallAsync($"STREAM.CREATE.{name}", _config);
             _wasCreatedFirst = !wasThere && created.IsSuccess;
             workload.Tell($"has created {name} again: {(created.IsSuccess ? "done" : created)}");
             await PublishAsync(5);

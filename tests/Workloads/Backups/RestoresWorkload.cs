@@ -1,4 +1,5 @@
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Backups;
@@ -6,7 +7,7 @@ namespace Bayou.Workloads.Backups;
 /// <summary>Operators who back up, delete, restore and create again one stream after the other, while its clients publish.</summary>
 public sealed class RestoresWorkload(World world) : Workload(world)
 {
-    private const int MostStreams = 4;
+    private const int Rounds = 5;
 
     private readonly List<RestoredStream> _streams = [];
     private Site _site = null!;
@@ -26,12 +27,22 @@ public sealed class RestoresWorkload(World world) : Workload(world)
     public override async Task RunAsync()
     {
         var (first, second, publisher) = (Client("operator"), Client("operator"), Client("publisher"));
-        var streamWithNewKey = Random.Chance(_beganPlain ? 0.5 : 0.2) ? Random.Next(1, 3) : 0;
-        while (_streams.Count < MostStreams && await PauseAsync(1))
+        var roundWithNewKey = Random.Chance(_beganPlain ? 0.4 : 0.2) ? Random.Next(1, 3) : 0;
+        for (var round = 1; round <= Rounds && await PauseAsync(1); round++)
         {
-            var stream = new RestoredStream(this, _site, publisher, $"KEPT{_streams.Count + 1}", new Random(Random.Next())) { BeganPlain = _beganPlain };
-            _streams.Add(stream);
-            await stream.LiveAsync(first, second, changesKey: _streams.Count == streamWithNewKey);
+            // A new key is the manual's reason to restore several streams.
+            var (hasNewKey, before) = (round == roundWithNewKey, _streams.Count);
+            while (_streams.Count < before + (hasNewKey ? 3 : 1))
+            {
+                _streams.Add(new RestoredStream(this, _site, publisher, $"KEPT{_streams.Count + 1}", new Random(Random.Next())) { BeganPlain = _beganPlain });
+                await _streams[^1].BackUpAsync(first, hasNewKey);
+            }
+
+            await (hasNewKey && Step($"gives {_site} a new key") ? this.ChangeKeyAsync(_site) : Task.CompletedTask);
+            foreach (var stream in _streams.Skip(before))
+            {
+                await stream.RestoreAsync(second);
+            }
         }
 
         JetStreamClient Client(string role) => ConnectJetStream(_site, _account.Owner, role);
