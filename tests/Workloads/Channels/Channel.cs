@@ -57,7 +57,7 @@ internal sealed class Channel(World world, Account account, string name, Channel
         Messages.Add(message);
         (rules.IsWorkQueue ? (Action<Message>)Stored.Allow : Stored.Expect)(message);
         Readers.ForEach(reader => reader.Offer(this, message));
-        while (rules.MaxMessages > 0 && CountNotBefore(Messages[_evicted]) > rules.MaxMessages)
+        while (rules.MaxMessages > 0 && _evicted < Messages.Count && CountNotBefore(Messages[_evicted]) > rules.MaxMessages)
         {
             Excuse(Messages[_evicted++], "max_msgs");
         }
@@ -93,5 +93,6 @@ internal sealed class Channel(World world, Account account, string name, Channel
         return message;
     }
 
-    private int CountNotBefore(Message message) => Messages.Count(other => other == message || !(other.AcknowledgedAt < message.SentAt));
+    /// <summary>Counts a message and those that may be stored behind it.</summary>
+    private int CountNotBefore(Message message) => Messages.Count(other => other == message || !(other.IsRefused || other.AcknowledgedAt < message.SentAt));
 }
