@@ -43,13 +43,13 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
 
     protected override (string Action, Action Take) DrawAction(Device device)
     {
-        if (_groups.Find(group => group.Inbox == device.Inbox) is not { } own || Random.Chance(0.85))
-        {
-            return base.DrawAction(device);
-        }
-
-        return device.Subscriptions.Wanted.FirstOrDefault() is not { } subscription ? ($"joins {own.Filter.Text}", () => device.Subscriptions.Add(own.Filter))
-            : device != own.Inbox.Devices[0] ? ($"leaves {own.Filter.Text}", () => device.Subscriptions.Remove(subscription))
+        // Members are restarted more often than anything else happens.
+        var (own, absence) = (_groups.Find(group => group.Inbox == device.Inbox), Random.Seconds(0.01, 1));
+        var subscription = device.Subscriptions.Wanted.FirstOrDefault();
+        return own is null ? base.DrawAction(device)
+            : subscription is null ? ($"joins {own.Filter.Text}", () => device.Subscriptions.Add(own.Filter))
+            : Random.Chance(0.5) ? ($"restarts in good order within {absence.TotalSeconds:F2} s", () => device.Line.Leave(Ending.Goodbye, absence))
+            : Random.Chance(0.15) && device != own.Inbox.Devices[0] ? ($"leaves {own.Filter.Text}", () => device.Subscriptions.Remove(subscription))
             : base.DrawAction(device);
     }
 

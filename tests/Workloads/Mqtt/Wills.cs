@@ -63,7 +63,7 @@ public sealed class Wills(Fleet fleet)
             if (connection.Ending == Ending.Goodbye)
             {
                 var isBusy = endedAt - connection.LastBusyAt < TimeSpan.FromMilliseconds(50);
-                Report(isBusy ? "comes after a goodbye, which the device sent behind other packets and then closed" : "comes after a goodbye", post.Message);
+                Report(isBusy ? "comes after a goodbye, which waited behind other packets" : "comes after a goodbye", post.Message);
             }
             else if (connection.Ending != Ending.ByServer && seenAt < endedAt)
             {
