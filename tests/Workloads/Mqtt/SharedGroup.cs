@@ -68,13 +68,17 @@ internal sealed class SharedGroup
             member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
             && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
         var isTroubled = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
-        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message)) ? "taken by another filter with its share name"
+        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message) || (leaving.Count == 0 && other.LosesMember(from, to)))
+            ? "taken by another filter with its share name"
             : !staying ? "while no member is connected"
             : leaving.Count > 0 && !isTroubled ? $"while one member {WayOf(leaving[0].Ending)} and another stays"
             : isTroubled || !_fleet.WasSteady(_fleet.Site, from, to) ? "in a fault of servers or of their lines"
-            : rivals.Count > 0 ? "beside another filter with its share name"
             : null;
     }
+
+    private bool LosesMember(TimeSpan from, TimeSpan to) => Inbox.Devices.Exists(member =>
+        member.Line.Connections.Exists(one => one.EndedAt >= from && one.EndedAt <= to)
+        || member.Subscriptions.All.Any(one => one.LeavingAt <= to && !(one.EndedAt < from)));
 
     private static string WayOf(Ending ending) => ending is Ending.Goodbye or Ending.GoodbyeWithWill ? "says goodbye" : "loses its connection";
 }

@@ -96,7 +96,7 @@ public sealed class MqttConnection
         {
             LastBusyAt = kind == PacketKind.Disconnect ? LastBusyAt : World.Now;
             Speak($"sends {kind} {about}");
-            _wire.Send(body.ToPacket(kind, kind is PacketKind.PubRel or PacketKind.Subscribe or PacketKind.Unsubscribe ? 2 : flags));
+            Write(kind, body, kind is PacketKind.PubRel or PacketKind.Subscribe or PacketKind.Unsubscribe ? 2 : flags);
         }
     }
 
@@ -116,6 +116,12 @@ public sealed class MqttConnection
         Send(PacketKind.Publish, body, World.Story.Spoken is null ? "" : $"{id} {message}", flags);
     }
 
+    private void Write(PacketKind kind, PacketBuilder body, int flags)
+    {
+        World.Usage.NotePacket("MQTT", kind.ToString());
+        _wire.Send(body.ToPacket(kind, flags));
+    }
+
     private void Speak(string text) => World.Story.Speak(_client.Name, text);
 
     private void SetPulse(long keepAlive)
@@ -130,7 +136,7 @@ public sealed class MqttConnection
         if (!_isPinged)
         {
             _isPinged = true;
-            _wire.Send(new PacketBuilder().ToPacket(PacketKind.PingReq, 0));
+            Write(PacketKind.PingReq, new PacketBuilder(), flags: 0);
         }
         else if (EndedAt is null)
         {
@@ -161,6 +167,7 @@ public sealed class MqttConnection
 
     private void OnPacket(PacketKind kind, int flags, PacketReader body)
     {
+        World.Usage.NotePacket("MQTT", kind.ToString());
         LastBusyAt = kind == PacketKind.PingResp ? LastBusyAt : World.Now;
         switch (kind)
         {
