@@ -60,13 +60,6 @@ internal sealed class Truck
         }
     }
 
-    private enum Ids
-    {
-        None,
-        Unique,
-        UsedAgain,
-    }
-
     public Site Site { get; }
 
     private World World => _workload.World;
@@ -90,13 +83,12 @@ internal sealed class Truck
 
     public Task RunAsync()
     {
-        var ids = World.Slowness > 1 ? Ids.UsedAgain : Ids.Unique;
         var largest = (Site.Settings["max_payload"] is JsonValue set && set.TryGetValue(out int bytes) ? bytes : UsualMaxPayload) - RoomForHeaders;
         return Task.WhenAll(
             EditAsync(),
-            DriveAsync(Random.Pick(Ids.None, ids, ids, ids, ids), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
-            DriveAsync(Random.Pick(Ids.None, Ids.Unique, ids), 1, () => (DrawSubject(), Random.Size(1, 1000))),
-            _hasCamera ? DriveAsync(Random.Pick(Ids.None, Ids.Unique), 3, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
+            DriveAsync(Random.Pick(0.5, 1), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
+            DriveAsync(Random.Pick(0, 0.5, 1), 1, () => (DrawSubject(), Random.Size(1, 1000))),
+            _hasCamera ? DriveAsync(Random.Pick(0, 1), 3, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
 
         int DrawPhotoSize() => Random.Chance(0.5) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
 
@@ -141,15 +133,16 @@ internal sealed class Truck
 
     private async Task<List<Message>> ReadWaitingAsync() => [.. (await _owner.ReadAsync(_outbox)).Select(one => Ledger.Find(one.Payload)).OfType<Message>()];
 
-    private async Task DriveAsync(Ids ids, double pause, Func<(string Subject, int Size)> draw)
+    /// <summary>Publishes as a device that gives a share of its messages ids, and uses those again that the duplicate window has forgotten.</summary>
+    private async Task DriveAsync(double shareWithIds, double pause, Func<(string Subject, int Size)> draw)
     {
         var (device, used) = (_workload.Connect(Site, _account.Owner, "device"), new List<(string Id, TimeSpan At)>());
         while (await _workload.PauseAsync(pause))
         {
             var (subject, size) = draw();
             var message = Ledger.Issue(device.Name, _account, subject, size);
-            var id = ids == Ids.None ? null : message.Name;
-            if (ids == Ids.UsedAgain && used.FindLastIndex(one => World.Now - one.At > Forgotten) is >= 0 and var place && Random.Chance(0.8))
+            var id = Random.Chance(shareWithIds) ? message.Name : null;
+            if (id is not null && used.FindLastIndex(one => World.Now - one.At > Forgotten) is >= 0 and var place && Random.Chance(0.8))
             {
                 id = used[place].Id;
                 used.RemoveAt(place);
