@@ -35,7 +35,7 @@ public sealed class ShopsWorkload(World world) : Workload(world)
         _shops.ForEach(shop => shop.Copies.Add(_centre));
         _prices = new Origin(this, centre, account, "PRICES", "prices", Random.Pick("limits", "interest", _shops.Count == 1 ? "workqueue" : "limits"));
         _prices.Copies.AddRange(World.Leaves.Select(leaf => Open("mirror over a leaf", leaf, account, _prices.Name)));
-        _sourced.AddRange(_shops.Where((_, place) => place == 0 || Random.Chance(0.5)));
+        _sourced.AddRange(_shops.Where((_, place) => place == 0 || Random.Chance(0.3)));
         Tell($"has {string.Join(", ", Origins)} in {account}, and sources {string.Join(", ", _sourced)}");
         await Task.WhenAll(Origins.Select(static origin => origin.CreateAsync()));
         await Task.WhenAll(_prices.Copies.Select(mirror => mirror.Owner.CreateStreamAsync(Describe(mirror, "mirror", _prices.Describe(_isFiltered)))));
