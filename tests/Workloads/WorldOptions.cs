@@ -11,4 +11,7 @@ public sealed record WorldOptions(int Seed)
 
     /// <summary>How long traffic and faults last; null for the time that the seed draws.</summary>
     public TimeSpan? Storm { get; init; }
+
+    /// <summary>Whether a workload may take part.</summary>
+    public bool Admits(string workload) => !Without.Contains(workload) && (Only.Count == 0 || Only.Contains(workload));
 }
