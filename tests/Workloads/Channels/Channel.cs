@@ -45,7 +45,8 @@ internal sealed class Channel(World world, Account account, string name, Channel
         ? message.Payload
         : [.. Encoding.ASCII.GetBytes(Envelope.Replace("0", $"{KeyOf(message)}", StringComparison.Ordinal)), .. message.Payload, .. "\"}"u8];
 
-    public ReadOnlySpan<byte> Unwrap(byte[] payload) => rules.OrderBy is null || payload.Length < Envelope.Length + 2 ? payload : payload.AsSpan(Envelope.Length..^2);
+    public ReadOnlySpan<byte> Unwrap(byte[] payload) =>
+        rules.OrderBy is null || payload.Length < Envelope.Length + 2 ? payload : payload.AsSpan(Envelope.Length..^2);
 
     /// <summary>The first sequence at which a message was seen; null if it has not been.</summary>
     public long? SequenceOf(Message message) => _sequences.TryGetValue(message, out var sequence) ? sequence : null;

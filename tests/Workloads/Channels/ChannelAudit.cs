@@ -64,7 +64,7 @@ internal sealed class ChannelAudit(Workload workload, Site site, Account account
     /// <summary>Resumes a durable in a restored backup. It asks for new messages only, so a durable that is gone gets nothing.</summary>
     public async Task ResumeAsync(RestoredBackup backup, Reader reader, string clientId)
     {
-        var (twin, channel) = (reader.Owed.InBackup(backup), reader.Channels[0]);
+        var (twin, channel) = (reader.InBackup(backup), reader.Channels[0]);
         var draining = twin.DrainAsync();
         await Task.WhenAll(
             FollowAsync(reader.Wish with { Start = StartPosition.NewOnly }, Take, draining, clientId),

@@ -17,6 +17,7 @@ internal sealed class Reader
     private readonly long _newestSeen;
     private readonly HashSet<(string Channel, long Sequence)> _unflagged = [];
     private readonly HashSet<Message> _done = [];
+    private readonly Dictionary<Message, TimeSpan> _firstLetterAt = [];
 
     public Reader(World world, Account account, string name, List<Channel> channels, StanSubscription wish, string? way)
     {
@@ -162,11 +163,26 @@ internal sealed class Reader
         if (origin["durable"] == Wish.Durable && destination.Receive(Channels[0].Unwrap(letter.Payload), $"as the letter {letter.Reply}") is { } message)
         {
             _world.Ledger.Count("streaming: dead letters");
+            if (destination == Owed)
+            {
+                _firstLetterAt.TryAdd(message, _world.Now);
+            }
+
             if (int.Parse(origin["deliveries"]!, provider: null) < Channels[0].Rules.MaxDeliveries)
             {
                 destination.Report("is given up too early", message);
             }
         }
+    }
+
+    /// <summary>Opens the twin of its destination in a restored backup.</summary>
+    public Destination InBackup(RestoredBackup backup)
+    {
+        var twin = Owed.InBackup(backup);
+        twin.Circumstance = message => _firstLetterAt.GetValueOrDefault(message) > backup.BegunAt
+            ? "on its way between its channel and the letters"
+            : Owed.Circumstance!(message);
+        return twin;
     }
 
     private Message? FindOvertaken(Channel channel, Message message) => channel.Messages.Find(other =>

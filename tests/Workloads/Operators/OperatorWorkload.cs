@@ -2,7 +2,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Operators;
 
-/// <summary>An operator who looks after one site by the manual, one procedure at a time, while all else goes on. A world has only some of the procedures.</summary>
+/// <summary>An operator who looks after one site by the manual, one procedure at a time, while all else goes on. A world has only some kinds.</summary>
 public sealed class OperatorWorkload(World world) : Workload(world)
 {
     private const int MostProcesses = 7;

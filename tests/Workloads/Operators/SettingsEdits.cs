@@ -3,7 +3,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Operators;
 
-/// <summary>Edits of a server's file by <c>docs/operate/reload.md</c>, some with a mistake, all of which are taken back. A reload applies every change or none.</summary>
+/// <summary>Edits of a server's file, some with a mistake, all of which are taken back. A reload applies every change or none.</summary>
 internal sealed class SettingsEdits(SiteOperator hands, Random random)
 {
     /// <summary>Keys that a reload applies and <c>/varz</c> shows, and for which large numbers harm no client.</summary>
@@ -88,7 +88,8 @@ internal sealed class SettingsEdits(SiteOperator hands, Random random)
     private async Task<bool> ShowsAsync(Server server, string key, int value)
     {
         JsonNode? page = null;
-        await hands.RequireAsync("monitoring: /varz is never served", () => $"{server}", async () => (page = await hands.ReadAsync(server, "/varz")) is not null);
+        await hands.RequireAsync(
+            "monitoring: /varz is never served", () => $"{server}", async () => (page = await hands.ReadAsync(server, "/varz")) is not null);
         return (int?)page![key] == value;
     }
 }

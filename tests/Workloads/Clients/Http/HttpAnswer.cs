@@ -36,8 +36,8 @@ public sealed record HttpAnswer(int Status, byte[] Body)
         }
 
         var login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{world.System.Owner.User}:{world.System.Owner.Password}"));
-        wire.Send(Encoding.UTF8.GetBytes(
-            $"GET {path} HTTP/1.1\r\nHost: {server.AddressOf(Port.Monitoring)}\r\n{(logsIn ? $"Authorization: Basic {login}\r\n" : "")}Connection: close\r\n\r\n"));
+        var authorization = logsIn ? $"Authorization: Basic {login}\r\n" : "";
+        wire.Send(Encoding.UTF8.GetBytes($"GET {path} HTTP/1.1\r\nHost: {server.AddressOf(Port.Monitoring)}\r\n{authorization}Connection: close\r\n\r\n"));
         var received = new List<byte>();
         var isEnded = await world.InTimeAsync(wire.ReadAsync(Take), TimeSpan.FromSeconds(seconds));
         wire.Reset();

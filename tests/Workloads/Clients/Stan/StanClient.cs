@@ -2,7 +2,7 @@ using Bayou.Workloads.Clients.Nats;
 
 namespace Bayou.Workloads.Clients.Stan;
 
-/// <summary>One session of NATS Streaming. Like the real clients it answers heartbeats and pings, and neither repeats a request nor opens a session again.</summary>
+/// <summary>One session of NATS Streaming. Like the real clients it answers heartbeats and pings, and repeats no request.</summary>
 public sealed class StanClient(NatsClient nats, string clusterId, string clientId)
 {
     private const int PingSeconds = 5;
