@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Mqtt;
@@ -7,8 +8,6 @@ namespace Bayou.Workloads.Mqtt;
 /// <summary>Devices whose user may not have some topics, and an operator who changes that user's permissions, mistypes them and puts them back.</summary>
 public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
 {
-    private const string Reloaded = "Reloaded server configuration";
-
     private readonly JsonObject _permissions = [];
     private readonly List<Device> _restricted = [];
 
@@ -18,7 +17,7 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
     /// <summary>Those of them that only connected meanwhile, and have not subscribed again, with the time at which the permission was back.</summary>
     private readonly Dictionary<Device, TimeSpan> _trusting = [];
 
-    public override bool Fits => World.HasAccounts;
+    public override bool Fits => base.Fits && World.HasAccounts;
 
     public override double Share => 0.25;
 
@@ -144,6 +143,6 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             throw new StuckException("reload: of permissions is never applied", $"{server}");
         }
 
-        void Count(string line) => reloads += line.Contains(Reloaded, StringComparison.Ordinal) ? 1 : 0;
+        void Count(string line) => reloads += line.Contains(SiteOperator.Reloaded, StringComparison.Ordinal) ? 1 : 0;
     }
 }

@@ -50,7 +50,7 @@ public sealed class NatsPeer
             _seen.Report("gets a message on another subject", post.Message);
         }
 
-        if (post.IsWill)
+        if (post.IsWill && post.Site == _fleet.Site)
         {
             _fleet.Wills.OnSeen(post);
         }

@@ -73,7 +73,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
 
         // The message of another fleet has no post here.
         twin.Circumstance = message => message.SentAt <= backup.EndedAt ? null
-            : twin.Invited.Contains(message) && twin.Invited.Any(later => later.SentAt > message.SentAt && twin.HasArrived(later))
+            : twin.Invited.SkipWhile(other => other != message).Skip(1).Any(twin.HasArrived)
                 ? "published after the restore, before others that arrive"
                 : "published after the restore";
     }
