@@ -23,7 +23,8 @@ public abstract class MqttWorkload(World world) : Workload(world)
 
     public override void Configure()
     {
-        Fleet = new Fleet(this, Random.Chance(0.6) ? World.Sites.MaxBy(static site => site.Processes.Count)! : Random.Pick(World.Sites), Random.Pick(World.Accounts));
+        var home = Random.Chance(0.6) ? World.Sites.MaxBy(static site => site.Processes.Count)! : Random.Pick(World.Sites);
+        Fleet = new Fleet(this, home, Random.Pick(World.Accounts));
         MqttSite.TurnOn(this, Fleet.Site);
         Tell($"has its devices at {Fleet.Site} in {Fleet.Account}");
         AddDevices();
