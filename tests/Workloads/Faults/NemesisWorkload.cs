@@ -53,7 +53,13 @@ public sealed class NemesisWorkload(World world) : Workload(world)
 
     private Task StopAsync(Random random) => HitAsync(random, "stops", static server => server.Machine.StopAsync());
 
-    private Task CutPowerAsync(Random random) => HitAsync(random, "cuts the power of", static server => server.Machine.CutPowerAsync());
+    private Task CutPowerAsync(Random random) => HitAsync(random, "cuts the power of", SwitchOffAsync);
+
+    private Task SwitchOffAsync(Server server)
+    {
+        server.Site.Troubles.LastPowerCut = World.Now;
+        return server.Machine.CutPowerAsync();
+    }
 
     private Task FreezeAsync(Random random) => ToggleAsync(random, "pauses", static (server, isOn) => server.Machine.SetPaused(isOn));
 
@@ -74,7 +80,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
     {
         var (site, outage) = (random.Pick(World.Sites), random.Seconds(0.1, 3));
         return Step($"cuts the power of all {site} for {Length(outage)}")
-            ? Task.WhenAll(site.Processes.ToList().Select(server => HoldAsync(server, outage, static server => server.Machine.CutPowerAsync())))
+            ? Task.WhenAll(site.Processes.ToList().Select(server => HoldAsync(server, outage, SwitchOffAsync)))
             : Task.CompletedTask;
     }
 

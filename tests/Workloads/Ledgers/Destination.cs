@@ -43,12 +43,12 @@ public sealed class Destination
     /// <summary>Lets a message arrive once more than the promise says, since a client or the operator has sent it again.</summary>
     public void AllowRepeat(Message message) => ClaimOf(message).Sends++;
 
-    /// <summary>Ends the debt of a message. Call it before the request that may remove it, whatever the answer will be.</summary>
-    public void Excuse(Message message, string reason)
+    /// <summary>Ends the debt of a message. Call it before the request that may remove it, whatever the answer will be, or say since when.</summary>
+    public void Excuse(Message message, string reason, TimeSpan? since = null)
     {
         if (ClaimOf(message) is { ExcusedAt: null } claim)
         {
-            claim.ExcusedAt = _world.Now;
+            claim.ExcusedAt = since ?? _world.Now;
             message.Note(Name, $"is not owed it any more: {reason}");
         }
     }

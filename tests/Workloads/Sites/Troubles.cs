@@ -6,6 +6,8 @@ public sealed class Troubles
     private readonly List<TimeSpan> _beginnings = [];
     private readonly List<TimeSpan> _ends = [];
 
+    public TimeSpan? LastPowerCut { get; set; }
+
     public void Begin(TimeSpan now) => _beginnings.Add(now);
 
     public void End(TimeSpan now) => _ends.Add(now);

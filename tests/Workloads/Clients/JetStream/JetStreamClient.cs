@@ -188,9 +188,14 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
 /// <summary>A message as a stream has it.</summary>
 public sealed record StoredMessage(long Sequence, string Subject, Headers Headers, byte[] Payload)
 {
+    public DateTimeOffset Time { get; init; }
+
     public static StoredMessage Of(JsonNode message) => new(
         (long)message["seq"]!,
         (string)message["subject"]!,
         Headers.Parse(Convert.FromBase64String((string?)message["hdrs"] ?? "")),
-        Convert.FromBase64String((string?)message["data"] ?? ""));
+        Convert.FromBase64String((string?)message["data"] ?? ""))
+    {
+        Time = (DateTimeOffset)message["time"]!,
+    };
 }
