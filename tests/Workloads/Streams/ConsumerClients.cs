@@ -81,7 +81,8 @@ internal sealed class ConsumerClients(Workload workload, DrawnConsumer consumer,
         string? pin = null;
         while (!client.Nats.IsClosed)
         {
-            var (bytes, least) = (Random.Chance(0.3) ? Random.Size(2000, 20_000) : 0, isSpare && consumer.Priority == "overflow" ? Random.Pick(2, NeverPending) : 0);
+            var bytes = Random.Chance(0.3) ? Random.Size(2000, 20_000) : 0;
+            var least = isSpare && consumer.Priority == "overflow" ? Random.Pick(2, NeverPending) : 0;
             var more = new JsonObject
             {
                 ["max_bytes"] = bytes,
@@ -106,7 +107,8 @@ internal sealed class ConsumerClients(Workload workload, DrawnConsumer consumer,
     private void Take(JetStreamClient client, Delivery delivery, string? nextInbox)
     {
         var named = (bool)consumer.Config["headers_only"]! && delivery.Payload.Length == 0
-            ? received.Invited.FirstOrDefault(one => one.Name == delivery.Headers[JetStreamClient.MessageId] && $"{one.Payload.Length}" == delivery.Headers["Nats-Msg-Size"])
+            ? received.Invited.FirstOrDefault(
+                one => one.Name == delivery.Headers[JetStreamClient.MessageId] && $"{one.Payload.Length}" == delivery.Headers["Nats-Msg-Size"])
             : null;
 
         // The first delivery may arrive after the second, around a change of the leader.
@@ -130,8 +132,8 @@ internal sealed class ConsumerClients(Workload workload, DrawnConsumer consumer,
     private string? FindAnomaly(JetStreamClient client, Delivery delivery, Message message) =>
         consumer.Priority == "pinned_client" && (delivery.Headers["Nats-Pin-Id"] is not { } pin || (!_pinned.TryAdd(pin, client) && _pinned[pin] != client))
             ? "sends to a client that is not pinned"
-        : _confirmed.TryGetValue(delivery.Sequence, out var confirmedAt) && World.Now - confirmedAt > TimeSpan.FromSeconds(2) && consumer.Stream.IsCalmSince(World.Now)
-            ? "sends again after a confirmed ack"
+        : _confirmed.TryGetValue(delivery.Sequence, out var confirmedAt) && World.Now - confirmedAt > TimeSpan.FromSeconds(2)
+            && consumer.Stream.IsCalmSince(World.Now) ? "sends again after a confirmed ack"
         : message.SentAt > consumer.Pause.From && World.Now < consumer.Pause.To && consumer.Stream.IsCalmSince(consumer.AskedAt) ? "sends while it is paused"
         : null;
 

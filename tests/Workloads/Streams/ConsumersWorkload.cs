@@ -47,7 +47,7 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
 
         // The ordered reader's consumers go by themselves. A create that was held up may bring a deleted one back.
         var names = Living.ConvertAll(static consumer => consumer.Name);
-        var doubtful = _consumers.Keys.Where(consumer => consumer.DeletedAt is not null && !_stream.IsCalmSince(consumer.AskedAt)).Select(static one => one.Name);
+        var doubtful = _consumers.Keys.Where(one => one.DeletedAt is not null && !_stream.IsCalmSince(one.AskedAt)).Select(static one => one.Name);
         List<string> listed = [];
         if (!await World.EventuallyAsync(async () => await ListsAsync("NAMES", static one => one) && await ListsAsync("LIST", static one => one["name"]!)))
         {

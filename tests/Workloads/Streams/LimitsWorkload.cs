@@ -56,20 +56,29 @@ public sealed class LimitsWorkload(World world) : Workload(world)
         {
             Ledger.Report("limited stream: stays above its limits", info.Body.ToJsonString());
         }
+        else if (!KeepsTotals(info))
+        {
+            var circumstance = _history.Updates.Count > 1 ? "after an update" : "as created";
+            Ledger.Report($"limited stream: is above its limits with discard new, {circumstance}", info.Body.ToJsonString());
+        }
     }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) =>
         _stream.InBackupAsync(backup, auditor => JudgeAsync(auditor, _stored.InBackup(backup), backup));
 
+    private static bool IsWithin(ApiAnswer info, string limit, JsonNode? amount) =>
+        (long)info["config"]![limit]! is var most && (most <= 0 || (long)amount! <= most);
+
+    private static bool KeepsTotals(ApiAnswer info) =>
+        IsWithin(info, "max_msgs", info["state"]!["messages"]) && IsWithin(info, "max_bytes", info["state"]!["bytes"]);
+
     private bool KeepsLimits(ApiAnswer info)
     {
         var (config, state) = (info["config"]!, info["state"]!);
-        return IsWithin("max_msgs", state["messages"]) && IsWithin("max_bytes", state["bytes"])
-            && (state["subjects"]?.AsObject() ?? []).All(subject => IsWithin("max_msgs_per_subject", subject.Value))
+        return ((string?)config["discard"] == "new" || KeepsTotals(info))
+            && (state["subjects"]?.AsObject() ?? []).All(subject => IsWithin(info, "max_msgs_per_subject", subject.Value))
             && (_hasTtls || (long)config["max_age"]! == 0 || (long)state["messages"]! == 0
                 || World.Time.GetUtcNow() - (DateTimeOffset)state["first_ts"]! < TimeSpan.FromTicks((long)config["max_age"]! / 100) + TimeSpan.FromSeconds(2));
-
-        bool IsWithin(string limit, JsonNode? amount) => (long)config[limit]! <= 0 || (long)amount! <= (long)config[limit]!;
     }
 
     /// <summary>Draws limits into the stream's settings. Markers take room that the history does not know, so they come without limits for the whole.</summary>
@@ -84,7 +93,8 @@ public sealed class LimitsWorkload(World world) : Workload(world)
             Random.Chance(0.3));
         var config = _stream.Config;
         (config["max_msgs"], config["max_bytes"], config["max_msgs_per_subject"]) = (limits.Messages ?? -1, limits.Bytes ?? -1, limits.PerSubject ?? -1);
-        (config["max_age"], config["duplicate_window"]) = (JetStreamClient.Nanoseconds(limits.Age ?? TimeSpan.Zero), JetStreamClient.Nanoseconds(Random.Pick(0, 1)));
+        config["max_age"] = JetStreamClient.Nanoseconds(limits.Age ?? TimeSpan.Zero);
+        config["duplicate_window"] = JetStreamClient.Nanoseconds(Random.Pick(0, 1));
         config["discard"] = limits.DiscardsNew ? "new" : "old";
         config["discard_new_per_subject"] = limits is { DiscardsNew: true, PerSubject: not null } && Random.Chance(0.5);
         return limits;

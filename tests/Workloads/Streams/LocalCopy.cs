@@ -82,7 +82,8 @@ internal sealed class LocalCopy(Workload workload, DrawnStream origin, string na
         workload.Ledger.Count($"arrivals: {kind}", copies.Count);
         if (copies.Count < owed.Count || (copies.Count > owed.Count && backup is null))
         {
-            workload.Ledger.Report($"{kind}: has {(copies.Count < owed.Count ? "fewer" : "more")} messages than its origin", $"{name}: {copies.Count} of {owed.Count}");
+            workload.Ledger.Report(
+                $"{kind}: has {(copies.Count < owed.Count ? "fewer" : "more")} messages than its origin", $"{name}: {copies.Count} of {owed.Count}");
         }
 
         foreach (var (original, copy) in owed.Zip(copies))

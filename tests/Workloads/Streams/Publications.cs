@@ -7,7 +7,7 @@ using Bayou.Workloads.Ledgers;
 namespace Bayou.Workloads.Streams;
 
 /// <summary>All that was published to a stream that removes nothing, and what the stream must look like for it.</summary>
-internal sealed class Publications(Workload workload, DrawnStream stream)
+internal sealed class Publications(Workload workload, DrawnStream stream, bool namesSenders)
 {
     public const string Sender = "Bayou-Sender";
 
@@ -25,8 +25,6 @@ internal sealed class Publications(Workload workload, DrawnStream stream)
         "Nats-Stream", "Nats-Subject", "Nats-Sequence", "Nats-Time-Stamp", "Nats-Last-Sequence", "Nats-Num-Pending", "Nats-UpTo-Sequence", "Nats-Msg-Size",
         "Nats-Pin-Id", "Bayou-Encrypted", "Bayou-Published-By",
     ];
-
-    public DrawnStream Stream => stream;
 
     public Destination Stored { get; } = workload.Ledger.Open("published stream", stream.Name, stream.Account, Promise.OnceInOrder);
 
@@ -141,7 +139,7 @@ internal sealed class Publications(Workload workload, DrawnStream stream)
     {
         var senders = one.Headers.FindAll(static header => header.Name.Equals(Sender, StringComparison.OrdinalIgnoreCase));
         return one.Headers.Exists(static header => header.Value == Claim && Dropped.Contains(header.Name)) ? "keeps a header that only the server may write"
-            : stream.Config["metadata"] is null
+            : !namesSenders
                 || (senders is [var only] && JsonNode.Parse(only.Value) is { } sender && (string?)sender["kind"] == "client"
                     && (string?)sender["user"] == stream.Account.Owner.User) ? null
             : "names a wrong sender";

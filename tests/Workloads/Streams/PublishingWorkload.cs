@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Streams;
 
@@ -13,19 +14,29 @@ public sealed class PublishingWorkload(World world) : Workload(world)
     private DrawnStream _stream = null!;
     private Publications _publications = null!;
     private bool _skipsSync;
+    private bool _requiresSenders;
 
     public override double Share => 0.18;
+
+    public override void Configure()
+    {
+        _requiresSenders = Random.Chance(0.2);
+        if (_requiresSenders)
+        {
+            World.Sites.ForEach(static site => site.Settings.Block("bayou").List("sender_subjects").Add("pubs.>"));
+        }
+    }
 
     public override async Task SetUpAsync()
     {
         _stream = new DrawnStream(this, "PUBS");
-        _publications = new Publications(this, _stream);
-        var config = _stream.Config;
+        var (config, asksForSenders) = (_stream.Config, Random.Chance(0.5));
+        _publications = new Publications(this, _stream, namesSenders: _requiresSenders || asksForSenders);
         _skipsSync = _stream.Site.Replicas == 1 && Random.Chance(0.4);
         var isAsync = _skipsSync && Random.Chance(0.5);
         (config["allow_atomic"], config["allow_batched"], config["first_seq"]) = (!isAsync, true, Random.Pick(0, 0, 1000, 1L << 40));
         config[isAsync ? "persist_mode" : "storage"] = isAsync ? "async" : _skipsSync ? "memory" : (string?)config["storage"];
-        config["metadata"] = Random.Chance(0.6) ? new JsonObject { ["bayou.sender"] = "on" } : null;
+        config["metadata"] = asksForSenders ? new JsonObject { ["bayou.sender"] = "on" } : null;
         config["subject_transform"] = Random.Chance(0.3)
             ? new JsonObject { ["src"] = "pubs.*", ["dest"] = "pubs.$1." + Random.Pick("{{partition(2,1)}}", "{{partition(2)}}", "{{random(2)}}") }
             : null;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Clients.Nats;
@@ -85,7 +84,8 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
             _fired.Excuse(plan.Message, "its schedule is ended");
             var answer = await (Random.Next(4) switch
             {
-                0 => client.PublishAsync(Ledger.Issue(client.Name, _stream.Account, "plans.ended"), [("Nats-Schedule-Next", "purge"), ("Nats-Scheduler", subject)]),
+                0 => client.PublishAsync(
+                    Ledger.Issue(client.Name, _stream.Account, "plans.ended"), [("Nats-Schedule-Next", "purge"), ("Nats-Scheduler", subject)]),
                 1 => client.PublishAsync(Ledger.Issue(client.Name, _stream.Account, subject)),
                 2 => client.CallAsync($"STREAM.MSG.DELETE.{Stream}", new JsonObject { ["seq"] = plan.Sequence }),
                 _ => client.CallAsync($"STREAM.PURGE.{Stream}", new JsonObject { ["filter"] = subject }),
@@ -130,7 +130,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
         foreach (var plan in _plans)
         {
             var copies = stored.FindAll(one => one.Subject == plan.Target);
-            copies.ForEach(copy => plan.Message.Note(Stream, $"has a copy at {copy.Sequence} of {copy.Time.ToString("O", CultureInfo.InvariantCulture)} with {copy.Headers}"));
+            copies.ForEach(copy => plan.Message.Note(Stream, $"has a copy at {copy.Sequence} of {copy.Time:O} with {copy.Headers}"));
             Ledger.Count("schedules: copies", copies.Count);
             copies.Take(plan.Due is null ? 1 : copies.Count).ToList().ForEach(_ => fired.Receive(plan.Message.Payload, "as a copy"));
             var anomaly = copies.Count == 0 ? null
@@ -138,8 +138,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
                 : copies[0].Time < plan.Due ? "fires early"
                 : backup is null && copies[^1].Sequence > plan.EndedBy ? "fires after its end"
                 : plan.Due is null && copies.DistinctBy(static copy => copy.Headers["Nats-Schedule-Next"]).Count() < copies.Count ? "fires twice for one time"
-                : copies.Exists(copy => Ledger.Find(copy.Payload) is var content && content != plan.Message && !(plan.IsSampling && content?.Subject == Sampled))
-                    ? "publishes a wrong content"
+                : copies.Exists(copy => !plan.MayPublish(Ledger.Find(copy.Payload))) ? "publishes a wrong content"
                 : null;
             if (anomaly is not null)
             {
@@ -149,7 +148,8 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
 
         fired.Close();
 
-        bool IsAwaited(Plan plan) => owed.Contains(plan.Message) && !stored.Exists(one => one.Subject == plan.Target && (plan.Due is not null || one.Time > since));
+        bool IsAwaited(Plan plan) =>
+            owed.Contains(plan.Message) && !stored.Exists(one => one.Subject == plan.Target && (plan.Due is not null || one.Time > since));
     }
 
     /// <summary>A schedule. One that repeats has no <paramref name="Due"/>.</summary>
@@ -161,5 +161,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
 
         /// <summary>A sequence behind which no copy may follow.</summary>
         public long? EndedBy { get; set; }
+
+        public bool MayPublish(Message? content) => content == Message || (IsSampling && content?.Subject == Sampled);
     }
 }
