@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Ledgers;
@@ -88,6 +89,7 @@ internal sealed class DrawnConsumer
     }
 
     /// <summary>Creates it by one of the subjects that there are for that. A start by sequence or time is that of <paramref name="start"/>.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A start by time compares the times of day that messages have.")]
     public async Task CreateAsync(StoredMessage start)
     {
         if (DeliverPolicy == "by_start_sequence")

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
@@ -72,6 +73,7 @@ public sealed class LimitsWorkload(World world) : Workload(world)
     private static bool KeepsTotals(ApiAnswer info) =>
         IsWithin(info, "max_msgs", info["state"]!["messages"]) && IsWithin(info, "max_bytes", info["state"]!["bytes"]);
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A message's age counts from the time of day that it has.")]
     private bool KeepsLimits(ApiAnswer info)
     {
         var (config, state) = (info["config"]!, info["state"]!);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 
@@ -40,6 +41,7 @@ internal sealed class LocalCopy(Workload workload, DrawnStream origin, string na
     }
 
     /// <summary>Creates it, perhaps to begin with the message of a sequence or with its time.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A start by time compares the times of day that messages have.")]
     public async Task CreateAsync(long sequence)
     {
         var (source, start) = (new JsonObject { ["name"] = origin.Name }, workload.Random.Next(4));

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Clients.Nats;
@@ -69,6 +70,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
     }
 
     /// <summary>Ends schedules in each way that there is: by a header, a message on their subject, a delete or a purge.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A schedule is due at a time of day.")]
     private async Task EndPlansAsync()
     {
         var client = _stream.Owner;
@@ -118,6 +120,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
     }
 
     /// <summary>Waits until each schedule that is to fire once has done so, and each other one has fired from now on.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "A schedule is due at a time of day.")]
     private async Task JudgeAsync(JetStreamClient client, Destination fired, RestoredBackup? backup)
     {
         var (stored, since) = (new List<StoredMessage>(), World.Time.GetUtcNow());
