@@ -86,6 +86,7 @@ internal sealed class Truck
         var largest = (Site.Settings["max_payload"] is JsonValue set && set.TryGetValue(out int bytes) ? bytes : UsualMaxPayload) - RoomForHeaders;
         return Task.WhenAll(
             EditAsync(),
+            Random.Chance(0.6) ? GoOfflineAsync() : Task.CompletedTask,
             DriveAsync(Random.Pick(0.5, 1), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
             DriveAsync(Random.Pick(0, 0.5, 1), 1, () => (DrawSubject(), Random.Size(1, 1000))),
             _hasCamera ? DriveAsync(Random.Pick(0, 1), 3, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
@@ -219,6 +220,24 @@ internal sealed class Truck
             else if (!isRemoved && _workload.Step($"has {Site} forward {string.Join(", ", subjects)}"))
             {
                 SetSubjects(subjects);
+            }
+        }
+    }
+
+    /// <summary>Turns the remote off and on again, so that messages wait also in a world without faults of the network.</summary>
+    private async Task GoOfflineAsync()
+    {
+        var remote = Site.RemoteOf(_account);
+        while (await _workload.PauseAsync(7))
+        {
+            var outage = Random.Seconds(2, 10) * World.Slowness;
+            if (_workload.Step($"disables the remote of {Site} for {outage.TotalSeconds:F2} s"))
+            {
+                remote["disabled"] = true;
+                Site.Reload();
+                await World.WaitAsync(outage, World.StormEnded);
+                remote.Remove("disabled");
+                Site.Reload();
             }
         }
     }
