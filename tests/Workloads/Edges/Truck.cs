@@ -86,12 +86,12 @@ internal sealed class Truck
         var largest = (Site.Settings["max_payload"] is JsonValue set && set.TryGetValue(out int bytes) ? bytes : UsualMaxPayload) - RoomForHeaders;
         return Task.WhenAll(
             EditAsync(),
-            Random.Chance(0.6) ? GoOfflineAsync() : Task.CompletedTask,
+            Random.Chance(0.75) ? GoOfflineAsync() : Task.CompletedTask,
             DriveAsync(Random.Pick(0.5, 1), 0.5, () => (DrawSubject(), Random.Size(1, 1000))),
             DriveAsync(Random.Pick(0, 0.5, 1), 1, () => (DrawSubject(), Random.Size(1, 1000))),
-            _hasCamera ? DriveAsync(Random.Pick(0, 1), 3, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
+            _hasCamera ? DriveAsync(Random.Pick(0, 1), 2.5, () => (PhotoSubject, DrawPhotoSize())) : Task.CompletedTask);
 
-        int DrawPhotoSize() => Random.Chance(0.5) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
+        int DrawPhotoSize() => Random.Chance(0.3) ? Random.Size(1, largest) : largest - Random.Size(1, largest);
 
         string DrawSubject() => Random.Pick(_forwarded.Except([PhotoSubject]).DefaultIfEmpty(PhotoSubject).ToList())
             .Replace("*", $"{Random.Next(3)}", StringComparison.Ordinal).Replace(">", "engine.oil", StringComparison.Ordinal);
