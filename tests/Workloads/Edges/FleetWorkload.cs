@@ -25,9 +25,7 @@ public sealed class FleetWorkload(World world) : Workload(world)
         {
             var stream = areAlike ? "CHORES" : $"CHORES_{site}";
             var member = new Member(site, stream, Ledger.Open("work queue of a domain", $"{stream} of {site}", _account, Promise.AtLeastOnce));
-            member.Done.Circumstance = _ => !site.HasLongAcks && _members.Exists(other => other != member && other.Stream == stream && !other.Site.HasLongAcks)
-                ? "while another domain has the same names and acks have short subjects"
-                : null;
+            member.Done.Circumstance = _ => SharesAcks(member) ? "while another domain has the same names and acks have short subjects" : null;
             _members.Add(member);
         }
 
@@ -49,13 +47,17 @@ public sealed class FleetWorkload(World world) : Workload(world)
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
-        if (_members.Find(member => member.Site == backup.Original) is { } member)
+        // A job that another domain's ack has removed is lost at its site already, through no fault of the backup.
+        if (_members.Find(member => member.Site == backup.Original) is { } member && !SharesAcks(member))
         {
             var auditor = ConnectJetStream(backup.Copy, _account.Owner, "auditor");
             await auditor.ReadIntoAsync(member.Stream, member.Done.InBackup(backup));
             await auditor.Nats.CloseAsync();
         }
     }
+
+    private bool SharesAcks(Member member) =>
+        !member.Site.HasLongAcks && _members.Exists(other => other != member && other.Stream == member.Stream && !other.Site.HasLongAcks);
 
     private Site DrawSiteFor(Member member) => Random.Chance(0.7) ? member.Site : Random.Pick(_members).Site;
 

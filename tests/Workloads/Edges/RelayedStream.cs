@@ -61,9 +61,16 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
     {
         foreach (var stored in Stored)
         {
-            if (destination.Receive(stored.Payload, $"at sequence {stored.Sequence}") is { } message && message.Subject != stored.Subject)
+            var message = destination.Receive(stored.Payload, $"at sequence {stored.Sequence}");
+            if (message is not null && message.Subject != stored.Subject)
             {
                 destination.Report("has another subject", message);
+            }
+
+            if (message is not null && _sequences[message] != stored.Sequence)
+            {
+                // The repeat has been judged, and a backup is right to have it too.
+                destination.AllowRepeat(message);
             }
         }
 

@@ -252,24 +252,18 @@ internal sealed class Truck
     private void ReadLog(string line)
     {
         _lastProblem = line.Contains("stands, retrying", StringComparison.Ordinal) ? line : _lastProblem;
-        if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures == MostClosures)
+        if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures % MostClosures == 0)
         {
             Ledger.Report("outbox: closes the leaf's connection again and again for max_payload, after a large message within it", $"{Site}: {line}");
-            _workload.Detach(CoverPhotoAsync());
+            CoverPhoto();
         }
     }
 
     /// <summary>Puts a small message behind the last photo at the hub. Or the closed connections would starve all other workloads of the account.</summary>
-    private async Task CoverPhotoAsync()
+    private void CoverPhoto()
     {
         var message = Ledger.Issue(_hub.Owner.Name, _account, PhotoSubject);
         _hub.Destination.Allow(message);
-        Headers headers = [(NameHeader, message.Name), (JetStreamClient.MessageId, message.Name)];
-        await World.EventuallyAsync(async () =>
-        {
-            var answer = new ApiAnswer(await _hub.Owner.Nats.RequestAsync(PhotoSubject, message.Payload, headers));
-            return answer.IsSuccess && (string?)answer["stream"] == _hub.Name;
-        });
-        _closures = 0;
+        _hub.Owner.Nats.Publish(PhotoSubject, message.Payload, [(NameHeader, message.Name)]);
     }
 }
