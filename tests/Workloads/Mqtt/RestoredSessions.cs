@@ -71,7 +71,6 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             }
         }
 
-        // The message of another fleet has no post here.
         twin.Circumstance = message => message.SentAt <= backup.EndedAt ? null
             : twin.Invited.SkipWhile(other => other != message).Skip(1).Any(twin.HasArrived)
                 ? "published after the restore, before others that arrive"
@@ -103,6 +102,11 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             if (fleet.Find(delivery.Payload) is { } post && device.Subscriptions.All.Any(one => Takes((one, device), post.Topic)))
             {
                 twin.Allow(post.Message);
+            }
+            else if (delivery.IsDuplicate && fleet.Ledger.Find(delivery.Payload) is { } foreign && foreign.SentAt > backup.EndedAt)
+            {
+                fleet.Ledger.Report("restored mqtt session: gets a new message of another topic in place of a repeat", $"{client.Name}: {delivery}", foreign);
+                return;
             }
 
             _ = delivery.Payload.Length == 0 ? null : twin.Receive(delivery.Payload, $"as {client.Name}", delivery.IsDuplicate);
