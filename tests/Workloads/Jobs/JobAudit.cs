@@ -117,7 +117,8 @@ internal sealed class JobAudit
             : isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job) ? "since another letter is refused"
             : crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job)
                 ? "behind a job that was put off and is gone"
-            : crew.IsOrdered && crew.MostHeld < int.MaxValue && gone.Exists(other => crew.Of(other).Deliveries == 0) ? "while jobs that are gone fill max_held"
+            : crew.IsOrdered && crew.MostHeld < int.MaxValue && crew.Of(job).TerminatedAt is null && gone.Exists(other => crew.Of(other).Deliveries == 0)
+                ? "while jobs that are gone fill max_held"
             : crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job) ? BeforeRestore
             : null;
     }

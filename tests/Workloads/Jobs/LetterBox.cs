@@ -9,8 +9,8 @@ internal sealed class LetterBox
 {
     public const string ConsumerHeader = "Nats-Dead-Letter-Consumer";
 
-    /// <summary>More than the subject and the headers of a letter take.</summary>
-    private const int Overhead = 700;
+    /// <summary>More than the subject and the headers of a letter take, with the longest reason of a worker.</summary>
+    private const int Overhead = 1200;
 
     private readonly Site _site;
 
