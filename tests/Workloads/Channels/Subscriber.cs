@@ -13,6 +13,7 @@ internal sealed class Subscriber(Workload workload, Application application, Fun
     private const double DoubtSeconds = 20;
 
     private readonly Random _random = new(workload.Random.Next());
+    private readonly HashSet<Message> _poison = [];
 
     public Application Application => application;
 
@@ -110,8 +111,13 @@ internal sealed class Subscriber(Workload workload, Application application, Fun
             return;
         }
 
-        var isPoison = reader.Channels[0].Rules.MaxDeliveries > 0 && message.Payload.Length % 7 == 0;
-        if (isPoison || (World.IsStorming && _random.Chance(0.05)))
+        // No further ones fail after the storm, since each may hold up its channel for several ack waits.
+        if (World.IsStorming && reader.Channels[0].Rules.MaxDeliveries > 0 && message.Payload.Length % 7 == 0)
+        {
+            _poison.Add(message);
+        }
+
+        if (_poison.Contains(message) || (World.IsStorming && _random.Chance(0.05)))
         {
             return;
         }

@@ -11,6 +11,10 @@ namespace Bayou.Workloads.Operators;
 internal sealed class ClusterChanges(SiteOperator hands, Random random)
 {
     private const string OnlyCopy = "has the only copy of";
+    private const string Vacated = "Server was removed from its cluster and stops";
+
+    /// <summary>Groups of two of which the server that is down has one replica, so that they have no majority.</summary>
+    private readonly List<long> _halved = [];
 
     private World World => hands.World;
 
@@ -74,7 +78,14 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
                 isReplaced = true;
             }
         });
-        await (isReplaced ? RejoinAsync(server, asked, isRemoved ? "a lost server is removed" : "a disk is replaced") : Task.CompletedTask);
+        if (isReplaced)
+        {
+            await RejoinAsync(server, asked, isRemoved ? "a lost server is removed" : "a disk is replaced");
+        }
+        else if (isRemoved && _halved.Count > 0)
+        {
+            await CheckHalvedAsync(asked);
+        }
     }
 
     /// <summary>Removes a live server, which hands over what it has.</summary>
@@ -126,8 +137,14 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     private async Task<bool> LosesNothingAsync(Server server, Server asked)
     {
         var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
-        return plan.IsDone && !$"{plan.Output}{plan.Errors}".Contains(OnlyCopy, StringComparison.Ordinal)
-            && await hands.ReadAsync(asked, "/bayou/groups") is { } page && page["groups"]!.AsArray().All(group => KeepsEnough(group!));
+        if (!plan.IsDone || $"{plan.Output}{plan.Errors}".Contains(OnlyCopy, StringComparison.Ordinal)
+            || await hands.ReadGroupsAsync(asked) is not { } groups || !groups.TrueForAll(KeepsEnough))
+        {
+            return false;
+        }
+
+        _halved.AddRange(groups.Where(static group => !(bool)group["quorum"]!).Select(static group => (long)group["group"]!));
+        return true;
 
         bool KeepsEnough(JsonNode group)
         {
@@ -146,6 +163,7 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     private async Task<bool> RemoveHeldAsync(Server server, Server asked)
     {
         server.MayDie = true;
+        server.Logged += line => World.Detach(server.Name, line.Contains(Vacated, StringComparison.Ordinal) ? StartAgainAsync(server) : Task.CompletedTask);
         asked.Logged += WatchForLoss;
         var patience = random.Pick("0", "1", "20", "20", "20");
         await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--timeout", patience], random.Chance(0.15) ? random.Seconds(0.001, 0.5) : null);
@@ -175,6 +193,33 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
                 World.GiveUp(line);
             }
         }
+    }
+
+    /// <summary>A server that has handed everything over stops, also if its removal is taken back a moment later.</summary>
+    private async Task StartAgainAsync(Server server)
+    {
+        server.MayDie = true;
+        for (var seconds = 0; seconds < 60 && server.Machine.IsRunning; seconds++)
+        {
+            await World.WaitAsync(1);
+        }
+
+        if (server.TryHold())
+        {
+            server.Release();
+        }
+    }
+
+    /// <summary>A group that is stuck breaks the promises of whichever workload it belongs to.</summary>
+    private async Task CheckHalvedAsync(Server asked)
+    {
+        List<JsonNode>? stuck = null;
+        if (!await World.EventuallyAsync(async () => (stuck = (await hands.ReadGroupsAsync(asked))?.FindAll(IsStuck)) is []) && stuck is not null)
+        {
+            World.Abandon("group of two: never has a leader again, after the removal of a lost server was taken back", stuck[0].ToJsonString());
+        }
+
+        bool IsStuck(JsonNode group) => _halved.Contains((long)group["group"]!) && group["leader"] is null && (bool)group["moving"]!;
     }
 
     /// <summary>Waits for a server with an empty disk, by either of the probes that the manual names.</summary>

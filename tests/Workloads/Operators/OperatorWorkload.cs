@@ -88,10 +88,10 @@ public sealed class OperatorWorkload(World world) : Workload(world)
 
     private async Task TransferAsync(Server server, Random random)
     {
-        var groups = (await _hands.ReadAsync(server, "/bayou/groups"))?["groups"]!.AsArray() ?? [];
+        var groups = await _hands.ReadGroupsAsync(server) ?? [];
         foreach (var group in groups.Where(_ => random.Chance(0.5)).Take(4))
         {
-            await _hands.RunAsync(random.Pick(Site.Servers), ["cluster", "transfer", $"{group!["group"]}", "--to", server.Name]);
+            await _hands.RunAsync(random.Pick(Site.Servers), ["cluster", "transfer", $"{group["group"]}", "--to", server.Name]);
         }
 
         await _hands.RunAsync(server, ["cluster", random.Pick("status", "groups")]);

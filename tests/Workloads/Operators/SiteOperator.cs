@@ -92,6 +92,10 @@ public sealed class SiteOperator(Workload workload, Site site)
     public async Task<JsonNode?> ReadAsync(Server server, string path) =>
         await HttpAnswer.GetAsync(World, server, path) is { Status: HttpAnswer.Ok } answer ? answer.ReadJson() : null;
 
+    /// <summary>The groups as a server sees them; null without an answer.</summary>
+    public async Task<List<JsonNode>?> ReadGroupsAsync(Server server) =>
+        (await ReadAsync(server, "/bayou/groups"))?["groups"]!.AsArray().OfType<JsonNode>().ToList();
+
     /// <summary>Waits until a probe answers 200.</summary>
     public Task WaitForAsync(Server server, string probe, string after)
     {
