@@ -24,6 +24,8 @@ public sealed class LimitsWorkload(World world) : Workload(world)
     private bool _maySeal;
     private TimeSpan? _sealedAt;
 
+    public override bool Fits => DrawnStream.Fits(World);
+
     public override double Share => 0.18;
 
     public override async Task SetUpAsync()
