@@ -185,7 +185,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         }
     }
 
-    private Task PublishAsync(int count) => Task.WhenAll(Enumerable.Range(0, count).Select(_ =>
+    private Task<ApiAnswer[]> PublishAsync(int count) => Task.WhenAll(Enumerable.Range(0, count).Select(_ =>
     {
         _messages.Add(workload.Ledger.Issue(publisher.Name, Account, $"kept.{name}.{_messages.Count % 3}", _size));
         return publisher.PublishAsync(_messages[^1]);

@@ -30,7 +30,8 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         }
 
         var (place, keep) = way == BackupWay.File ? ($"{past.Stream}-{++_files}.backup", (int?)null) : ($"generations-of-{past.Stream}", 1000);
-        return await workload.BackUpAsync(random.Pick(site.Processes), place, keep, QualifiedName) is { } saved ? new StreamBackup(Snapshot: null, saved) : null;
+        var saved = await workload.BackUpAsync(random.Pick(site.Processes), place, keep, QualifiedName);
+        return saved is null ? null : new StreamBackup(Snapshot: null, saved);
     }
 
     /// <summary>Insists until the stream is gone, and returns whether the last request has found it.</summary>

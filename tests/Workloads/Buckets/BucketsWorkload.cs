@@ -30,7 +30,7 @@ public sealed class BucketsWorkload(World world) : Workload(world)
     {
         (_site, _account) = (Random.Pick(World.Sites), Random.Pick(World.Accounts));
         var history = Random.Pick(1, 1, 1, 2, 5, 64);
-        (_hotKeys, _valueBytes) = (Random.Size(2, 30), Random.Chance(0.1) ? Random.Size(8 << 10, 32 << 10) : Random.Size(200, 8 << 10));
+        (_hotKeys, _valueBytes) = (Random.Size(2, 30), Random.Chance(0.2) ? Random.Size(20, 2000) : Random.Size(2000, 20 << 10));
         _bucket = new Bucket(World, _account, "settings", history);
         _past = new StreamPast(World, _bucket.Stream);
         (_keeper, _loader) = (new StreamKeeper(this, _site, Client("operator"), _past), Client("loader").Nats);
@@ -88,7 +88,7 @@ public sealed class BucketsWorkload(World world) : Workload(world)
     /// <summary>Writes in bursts, which the server stores as batches, and of which a share is never overwritten.</summary>
     private async Task LoadAsync(Random random)
     {
-        var (burst, lasting) = (random.Size(3, 30), random.Pick(0.05, 0.15, 0.3));
+        var (burst, lasting) = (random.Size(5, 30), random.Pick(0.1, 0.2, 0.3));
         while (await PauseAsync(burst / 10.0))
         {
             await Task.WhenAll(Enumerable.Range(0, burst).Select(_ =>

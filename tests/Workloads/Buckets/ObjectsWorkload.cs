@@ -136,7 +136,7 @@ public sealed class ObjectsWorkload(World world) : Workload(world)
         Ledger.Count("objects: gets");
         if (!chunks.SequenceEqual(version.Chunks))
         {
-            Ledger.Report("object store: a get has other chunks", $"{string.Join(", ", chunks)} in place of {string.Join(", ", version.Chunks)}", version.Entry);
+            Ledger.Report("object store: a get has other chunks", $"{string.Join(", ", chunks)} for {string.Join(", ", version.Chunks)}", version.Entry);
         }
     }
 
