@@ -42,7 +42,13 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         }
 
         before?.Invoke();
-        return (await hands.RunAsync(server, line, killAfter)).IsDone;
+        var result = await hands.RunAsync(server, line, killAfter);
+        if (result.Errors.Contains("is no name for a channel", StringComparison.Ordinal))
+        {
+            Workload.Ledger.Report($"command: channel {line[1]} refuses a name{(account.IsGlobal ? "" : " with its account")}", result.Errors);
+        }
+
+        return result.IsDone;
     }
 
     private async Task PurgeAsync(Random random, Channel channel, long before)

@@ -80,7 +80,7 @@ internal sealed class Reader
             StartPosition.Sequence => (sequence >= Wish.StartSequence, sequence < Wish.StartSequence),
             _ => (message.SentAt > ConfirmedAt - Wish.StartAgo + Skew, message.AcknowledgedAt < _askedAt - Wish.StartAgo - Skew),
         };
-        if (isOwed || message.SentAt >= ConfirmedAt)
+        if (RetiredAt is null && (isOwed || message.SentAt >= ConfirmedAt))
         {
             Owed.Expect(message);
         }
@@ -108,11 +108,10 @@ internal sealed class Reader
         Channels.ForEach(channel => channel.Messages.ForEach(Owed.Allow));
     }
 
-    /// <summary>Ends all its debts.</summary>
+    /// <summary>Ends all its debts. Later messages may still come, since a request that deletes it may fail.</summary>
     public void Retire(string reason)
     {
         RetiredAt ??= _world.Now;
-        Channels.ForEach(channel => channel.Readers.Remove(this));
         Owed.Invited.Where(message => !Owed.IsFinished(message)).ToList().ForEach(message => Excuse(message, reason));
     }
 
