@@ -107,14 +107,10 @@ internal sealed class JobAudit
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
     private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
     {
-        if (crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job))
-        {
-            return "given up before a reset, and without a letter";
-        }
-
         var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(other) && crew.Of(other).Confirmed is null).ToList();
         return givenUp.Contains(job) && !_queue.RemovesAcknowledged && MeetsRestore(crew, job, now) ? BeforeRestore
             : isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job) ? "since another letter is refused"
+            : crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job) ? "given up before a reset, and without a letter"
             : crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job)
                 ? "behind a job that was put off and is gone"
             : crew.IsOrdered && crew.MostHeld < int.MaxValue && crew.Of(job).TerminatedAt is null && gone.Exists(other => crew.Of(other).Deliveries == 0)
