@@ -14,7 +14,8 @@ internal sealed class WorldFlags
     public Option<int> Seed { get; } = new("--seed") { Description = "The seed", Required = true };
 
     /// <summary>Command line that repeats a world.</summary>
-    public static string ReplayLine(WorldOptions options) => $"dotnet run --project tests/Worlds -c Release -- {ReplayVerb.Name} --seed {options.Seed}"
+    public static string ReplayLine(WorldOptions options, string verb = ReplayVerb.Name) =>
+        $"dotnet run --project tests/Worlds -c Release -- {verb} --seed {options.Seed}"
         + (options.Only.Count == 0 ? "" : $" --only {string.Join(',', options.Only)}")
         + (options.Storm is { } storm ? string.Create(CultureInfo.InvariantCulture, $" --storm {storm.TotalSeconds}") : "")
         + (options.Without.Count == 0 ? "" : $" --without {string.Join(',', options.Without)}");

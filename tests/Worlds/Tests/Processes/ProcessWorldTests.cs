@@ -1,8 +1,7 @@
 using Bayou.TestKit;
 using Bayou.Workloads;
-using Bayou.Workloads.Faults;
 using Bayou.Workloads.Ledgers;
-using Bayou.Workloads.Streams;
+using Bayou.Worlds.Command;
 using Bayou.Worlds.Processes;
 using Xunit;
 
@@ -14,6 +13,11 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
 {
     private const int LongWorlds = 8;
 
+    /// <summary>
+    /// A run on processes cannot be repeated, so a rare fault would fail CI at random. Short worlds have one workload for each protocol; long ones all.
+    /// </summary>
+    private static readonly string[] Basics = ["Backups", "Channels", "EventLog", "MqttDevices", "Nemesis"];
+
     public static TheoryData<int> Offsets => [.. Enumerable.Range(0, LongWorlds)];
 
     [Theory]
@@ -22,7 +26,7 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
     [InlineData(3)]
     public async Task Short_world_keeps_its_promises(int servers)
     {
-        var world = await CheckAsync(new WorldOptions(await FirstSeedAsync(servers)) { Storm = TimeSpan.FromSeconds(20) });
+        var world = await CheckAsync(new WorldOptions(await FirstSeedAsync(servers)) { Only = Basics, Storm = TimeSpan.FromSeconds(20) });
 
         Assert.Contains(world.Ledger.Counts.Keys, static happening => happening.StartsWith("arrivals: ", StringComparison.Ordinal));
     }
@@ -38,8 +42,7 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
     {
         await using var stage = new ProcessStage();
         return await stage.RunAsync(_ => Task.FromResult(Enumerable.Range(1, 200).First(seed =>
-            new World(stage, new WorldOptions(seed)) is { Sites: [var site], Workloads: var workloads } && site.Processes.Count == servers
-            && workloads.OfType<EventLogWorkload>().Any() && workloads.OfType<NemesisWorkload>().Any())));
+            new World(stage, new WorldOptions(seed)) is { Sites: [var site] } && site.Processes.Count == servers)));
     }
 
     private async Task<World> CheckAsync(WorldOptions options)
@@ -47,7 +50,7 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
         var world = await ProcessWorld.RunAsync(options, story => story.Told = output.WriteLine);
 
         var findings = world.Ledger.Findings.Where(static finding => !KnownFaults.Has(finding)).ToList();
-        var again = $"dotnet run --project tests/Worlds -c Release -- processes --seed {options.Seed} --storm {options.Storm?.TotalSeconds}";
+        var again = WorldFlags.ReplayLine(options, ProcessesVerb.Name);
         Assert.True(findings.Count == 0, $"{again}\n{string.Join('\n', findings.Select(static finding => $"{finding.Symptom}\n{finding.Details}"))}");
         return world;
     }
