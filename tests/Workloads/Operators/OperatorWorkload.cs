@@ -49,8 +49,6 @@ public sealed class OperatorWorkload(World world) : Workload(world)
         }
     }
 
-    public override Task SettleAsync() => _hands.CheckHealthAsync();
-
     private List<(string Name, Func<Server, Random, Task> Run)> ListProcedures()
     {
         List<(string, Func<Server, Random, Task>)> all = [($"changes the key of {Site}", (_, _) => this.ChangeKeyAsync(Site))];

@@ -5,6 +5,16 @@ namespace Bayou.Workloads.Sites;
 /// <summary>Finds faults that a server admits in its log: an error with a stack is an exception that its code did not expect.</summary>
 internal static partial class LogWatch
 {
+    private const int Words = 6;
+
+    /// <summary>
+    /// The type of an exception and the first words of its message, or else a text's first line; without numbers and quotes. The stack is no part of it, since
+    /// inlining changes that.
+    /// </summary>
+    public static string KindOf(string text) => Thrown().Match(text) is { Success: true } thrown
+        ? $"{thrown.Groups["type"].Value} {string.Join(' ', Generalize(thrown.Groups["message"].Value).Split(' ').Take(Words))}"
+        : Generalize(text.Split('\n')[0]);
+
     public static void Read(World world, Server server, string line)
     {
         world.Story.Log(server.Name, line);
@@ -14,13 +24,9 @@ internal static partial class LogWatch
         }
     }
 
-    /// <summary>The type of an exception and the server's class that it came from, or else a text without its numbers and quotes.</summary>
-    public static string KindOf(string text) => Thrown().Match(text) is { Success: true } thrown
-        ? $"{thrown.Groups["type"].Value} in {thrown.Groups["class"].Value}"
-        : Particulars().Replace(text.Split('\n')[0], "_");
+    private static string Generalize(string text) => Particulars().Replace(text, "_");
 
-    [GeneratedRegex(
-        @"(?<type>\w+Exception)\b[\s\S]*?\n   at Bayou\.([\w`]+\.)*?(?<class>[\w`]+)\.([\w`]+[(\[]|<|\.ctor)", RegexOptions.ExplicitCapture, 10_000)]
+    [GeneratedRegex(@"(?<type>\w+Exception): (?<message>.*)", RegexOptions.ExplicitCapture, 10_000)]
     private static partial Regex Thrown();
 
     [GeneratedRegex("\"[^\"]*\"|\\S*\\d\\S*", RegexOptions.None, 10_000)]

@@ -107,7 +107,7 @@ public sealed class Server
     private void OnDied(string reason)
     {
         _world.Story.Tell(Name, $"ends by itself: {reason}");
-        if (!MayDie)
+        if (!MayDie || reason.StartsWith("Unhandled exception", StringComparison.Ordinal))
         {
             _world.Ledger.Report($"server: ends by itself, {LogWatch.KindOf(reason)}", $"{Name}: {reason}");
         }

@@ -118,5 +118,10 @@ internal sealed class RunVerb
             Console.WriteLine(
                 $"{seeds.Count,10} {(KnownFaults.Symptoms.Contains(symptom) ? "" : "NEW ")}{symptom}; seeds {string.Join(' ', seeds.Take(SeedsShown))}");
         }
+
+        foreach (var symptom in KnownFaults.Symptoms.Except(_seedsBySymptom.Keys))
+        {
+            Console.WriteLine($"{0,10} {symptom}");
+        }
     }
 }

@@ -53,11 +53,7 @@ internal sealed record WorldRun(
         using var stage = new SimulatedStage(options.Seed, FixedRuntime.Pool);
         var world = new World(stage, options);
         listen?.Invoke(world.Story, stage.Loop);
-        if (!stage.Run(world.RunAsync, MostEvents))
-        {
-            world.Ledger.Report("world: never comes to rest", $"It is stopped after {MostEvents} events.");
-        }
-
+        RunToEnd(stage, world);
         foreach (var line in world.Story.Lines.Where(static line => !line.Contains('\n', StringComparison.Ordinal)))
         {
             // Stacks are left out, since the compiler inlines more as a process gets older.
@@ -78,4 +74,22 @@ internal sealed record WorldRun(
 
     public override string ToString() =>
         $"seed {Options.Seed}: {Events} events, {VirtualTime.TotalSeconds:F1} virtual seconds, {(NewFindings.Any() ? "FAILED" : "passed")}, hash {Hash:x16}";
+
+    private static void RunToEnd(SimulatedStage stage, World world)
+    {
+        using var bugs = new BugWatch(stage.Loop, (process, bug) =>
+            world.Ledger.Report($"process: throws {bug.GetType().Name}", $"{process.Name}: {bug.Message}\n{Environment.StackTrace}"));
+        try
+        {
+            if (!stage.Run(world.RunAsync, MostEvents))
+            {
+                world.Ledger.Report("world: never comes to rest", $"It is stopped after {MostEvents} events.");
+            }
+        }
+        catch (Exception failure)
+        {
+            // As a finding it has a seed and a story, and the batch goes on.
+            world.Ledger.Report($"world: the simulation throws {failure.GetType().Name}", failure.ToString());
+        }
+    }
 }
