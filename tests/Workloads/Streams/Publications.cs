@@ -71,7 +71,7 @@ internal sealed class Publications(Workload workload, DrawnStream stream, bool n
                 message.Acknowledge($"{answer}");
                 Sequences[message] = (long)answer["seq"]! - messages.Count + 1 + place;
             }
-            else if (answer.IsLost || (answer.Error == ApiAnswer.Unavailable && workload.World.Regions.Count > 1))
+            else if (answer.LeavesDoubt)
             {
                 message.Note(message.Publisher, $"gets {answer}");
             }

@@ -23,6 +23,9 @@ public sealed record ApiAnswer(NatsMessage? Message)
     /// <summary>Whether no answer came, so that the request may have been carried out or not, or may still be.</summary>
     public bool IsLost => Message is null;
 
+    /// <summary>Whether a publish that was not acknowledged may be stored. The manual says so of one error only: that its region is out of reach.</summary>
+    public bool LeavesDoubt => IsLost || (Error == Unavailable && $"{Body["error"]!["description"]}".EndsWith("is out of reach", StringComparison.Ordinal));
+
     /// <summary>Whether a later try may fare better: no answer, no responders, or a JetStream that is not available now.</summary>
     public bool IsPassing => Body.Count == 0 || Error == Unavailable;
 

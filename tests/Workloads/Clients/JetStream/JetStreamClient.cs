@@ -63,9 +63,7 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
         for (var (tried, isInDoubt) = (1, false); ; tried++)
         {
             var answer = new ApiAnswer(await nats.RequestAsync(message.Subject, message.Payload, headers));
-
-            // A publish for a region that is out of reach may have got there before the line broke.
-            isInDoubt |= answer.IsLost || (answer.Error == ApiAnswer.Unavailable && World.Regions.Count > 1);
+            isInDoubt |= answer.LeavesDoubt;
             if (answer.IsSuccess)
             {
                 message.Acknowledge($"{answer} at {nats.Server}");
@@ -189,6 +187,9 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
 public sealed record StoredMessage(long Sequence, string Subject, Headers Headers, byte[] Payload)
 {
     public DateTimeOffset Time { get; init; }
+
+    /// <summary>Whether it is the dead letter of a consumer.</summary>
+    public bool IsLetter => Headers["Nats-Dead-Letter-Consumer"] is not null;
 
     public static StoredMessage Of(JsonNode message) => new(
         (long)message["seq"]!,
