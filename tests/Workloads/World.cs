@@ -133,10 +133,13 @@ public sealed class World
     /// <summary>Has all workloads check a backup that serves again.</summary>
     public Task CheckRestoredAsync(RestoredBackup backup) => ForAllAsync(workload => workload.CheckRestoredAsync(backup));
 
-    /// <summary>Ends the world at once with a single finding, for a fault that breaks the promises of all workloads and would never come to rest.</summary>
-    public void Abandon(string symptom, string details, Message? message = null)
+    /// <summary>
+    /// Ends the world at once, for a fault that breaks the promises of all workloads and would never come to rest. Only the findings from before
+    /// <paramref name="since"/> stay beside it.
+    /// </summary>
+    public void Abandon(string symptom, string details, TimeSpan since, Message? message = null)
     {
-        Ledger.ReportAlone(symptom, details, message);
+        Ledger.ReportLast(symptom, details, since, message);
         _abandoned.TrySetResult();
     }
 
@@ -200,7 +203,10 @@ public sealed class World
         foreach (var server in servers)
         {
             server.Start();
-            var pause = isInTurn ? _random.Seconds(0.1, 12) : _random.Seconds(0.001, 0.1);
+            _calmSince = Now;
+
+            // Servers wait ten seconds for each other before they make their own streams with fewer replicas.
+            var pause = !isInTurn ? _random.Seconds(0.001, 0.1) : _random.Chance(0.15) ? _random.Seconds(10, 25) : _random.Seconds(0.1, 10);
             if (isInTurn)
             {
                 Story.Tell(server.Name, "starts");

@@ -27,6 +27,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
     private readonly List<NatsClient> _clients = [];
     private List<Site> _sites = [];
     private TimeSpan _changedAt;
+    private TimeSpan? _ringSince;
     private int _connections;
     private bool _isProbing;
 
@@ -39,6 +40,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
     {
         _sites = [.. World.Sites];
         _sites.ForEach(site => site.Processes.ForEach(server => server.Logged += ReadLog));
+        World.Leaves.FindAll(static leaf => leaf.SpansRegions).ForEach(WatchForRing);
     }
 
     public override Task SetUpAsync()
@@ -146,7 +148,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
         var (isQuiet, ring) = (message.SentAt > _changedAt + Unrest, IsRing ? ", where the remote of a leaf cluster lists two regions" : "");
         if (arrivals > MostArrivals)
         {
-            World.Abandon($"core message: circles{ring}", $"{message} at {audience.Destination.Name}", message);
+            World.Abandon($"core message: circles{ring}", $"{message} at {audience.Destination.Name}", _ringSince ?? TimeSpan.Zero, message);
         }
         else if (arrivals > 1 && isQuiet)
         {
@@ -169,6 +171,17 @@ public sealed class CoreWorkload(World world) : Workload(world)
     {
         var connections = _clients.Sum(static client => client.Connections);
         (_changedAt, _connections) = (connections == _connections ? _changedAt : World.Now, connections);
+    }
+
+    /// <summary>Notes when a leaf first reaches a second region. No message can circle before.</summary>
+    private void WatchForRing(Site leaf)
+    {
+        var reached = new HashSet<Site>();
+        leaf.Processes.ForEach(server => server.Logged += line =>
+        {
+            reached.UnionWith(leaf.Hubs.Where(hub => line.Contains($"to the hub \"{hub}-", StringComparison.Ordinal)));
+            _ringSince ??= reached.Count > 1 ? World.Now : null;
+        });
     }
 
     private void ReadLog(string line)

@@ -5,5 +5,8 @@ namespace Bayou.Workloads.Ledgers;
 /// <param name="Details">Its first case in this world, with the life of the message.</param>
 public sealed record Finding(string Symptom, string Details)
 {
+    /// <summary>When its first case was found.</summary>
+    public TimeSpan FoundAt { get; init; }
+
     public int Count { get; set; } = 1;
 }

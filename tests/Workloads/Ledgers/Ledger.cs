@@ -65,7 +65,7 @@ public sealed class Ledger
         }
 
         _world.Story.Tell("ledger", $"FINDS {symptom}");
-        _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}"));
+        _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}") { FoundAt = _world.Now });
     }
 
     /// <summary>Takes no further findings.</summary>
@@ -73,12 +73,12 @@ public sealed class Ledger
 
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);
 
-    /// <summary>Notes a finding in place of all others, which may be its consequences.</summary>
-    internal void ReportAlone(string symptom, string details, Message? message)
+    /// <summary>Notes a finding in place of all that were found since its fault began, which may be its consequences.</summary>
+    internal void ReportLast(string symptom, string details, TimeSpan since, Message? message)
     {
         if (!_isFinal)
         {
-            _findings.Clear();
+            _findings.RemoveAll(finding => finding.FoundAt >= since);
             Report(symptom, details, message);
             _isFinal = true;
         }

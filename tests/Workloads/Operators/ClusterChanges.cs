@@ -58,7 +58,7 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     /// <summary>Ends a server, and replaces its disk if the others have all that it had. It may be removed as a lost one first.</summary>
     public async Task ReplaceDiskAsync(Server server, bool isRemoved)
     {
-        var (asked, isReplaced) = (OtherThan(server), false);
+        var (asked, isReplaced, begun) = (OtherThan(server), false, World.Now);
         await hands.HoldAsync(server, async () =>
         {
             await (random.Chance(0.5) ? server.Machine.KillAsync() : server.Machine.StopAsync());
@@ -84,7 +84,7 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         }
         else if (isRemoved && _halved.Count > 0)
         {
-            await CheckHalvedAsync(asked);
+            await CheckHalvedAsync(asked, begun);
         }
     }
 
@@ -211,12 +211,12 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     }
 
     /// <summary>A group that is stuck breaks the promises of whichever workload it belongs to.</summary>
-    private async Task CheckHalvedAsync(Server asked)
+    private async Task CheckHalvedAsync(Server asked, TimeSpan since)
     {
         List<JsonNode>? stuck = null;
         if (!await World.EventuallyAsync(async () => (stuck = (await hands.ReadGroupsAsync(asked))?.FindAll(IsStuck)) is []) && stuck is not null)
         {
-            World.Abandon("group of two: never has a leader again, after the removal of a lost server was taken back", stuck[0].ToJsonString());
+            World.Abandon("group of two: never has a leader again, after the removal of a lost server was taken back", stuck[0].ToJsonString(), since);
         }
 
         bool IsStuck(JsonNode group) => _halved.Contains((long)group["group"]!) && group["leader"] is null && (bool)group["moving"]!;
