@@ -19,6 +19,7 @@ public static partial class BackupCommands
     {
         await Task.WhenAll(stream is null ? server.Site.BeforeBackup.Select(static prepare => prepare()) : []);
         var (world, path, begun) = (workload.World, workload.World.Stage.PathOf(place), workload.World.Now);
+        var firstKey = KeySettings.KeyIn(KeySettings.Of(server));
         List<string> line = keep is null ? ["backup", path] : ["backup", "--to", path, "--keep", $"{keep}"];
         line.AddRange(stream is null ? [] : ["--stream", stream]);
         if (stream is null)
@@ -29,18 +30,22 @@ public static partial class BackupCommands
         var result = await RunAsync(workload, [.. line, "--server", server.AdminUrl], killAfter);
         workload.Ledger.Count($"backups: {(result.IsDone ? "good" : result.ExitCode == CommandResult.Killed ? "killed" : "failed")}");
         var generation = keep is null ? null : GenerationName().Match(result.Output).Value;
-        return result.IsDone ? new SavedBackup(server.Site, place, generation, begun, world.Now, KeySettings.Of(server)) : null;
+        return result.IsDone ? new SavedBackup(server.Site, place, generation, begun, world.Now, KeySettings.Of(server)) { FirstKey = firstKey } : null;
     }
 
     /// <summary>
-    /// Runs <c>bayou restore --server</c> once, for one stream that has been deleted. Returns the messages that it reports; null unless it has restored the
-    /// stream. One that broke off may still complete, or leave an unfinished stream, which must be deleted.
+    /// Runs <c>bayou restore --server</c> once, for one stream that has been deleted. Returns the messages that it reports, or else its complaint, which
+    /// is null if it was killed. One that broke off may still complete, or leave an unfinished stream, which must be deleted.
     /// </summary>
-    public static async Task<long?> RestoreLiveAsync(this Workload workload, Server server, SavedBackup backup, string stream, TimeSpan? killAfter = null)
+    public static async Task<(long? Messages, string? Complaint)> RestoreLiveAsync(
+        this Workload workload, Server server, SavedBackup backup, string stream, TimeSpan? killAfter = null)
     {
         var result = await RunAsync(workload, [.. backup.RestoreLine(workload.World), "--stream", stream, "--server", server.AdminUrl], killAfter);
-        workload.Ledger.Count($"restores into a running site: {(result.IsDone ? "good" : "not done")}");
-        return result.IsDone ? CountIn(result) : null;
+        var complaint = result.IsDone || result.ExitCode == CommandResult.Killed
+            ? null
+            : LogWatch.KindOf(result.Errors.Replace(stream, "_", StringComparison.Ordinal));
+        workload.Ledger.Count($"restores into a running site: {(result.IsDone ? "good" : complaint ?? "killed")}");
+        return (result.IsDone ? CountIn(result) : null, complaint);
     }
 
     /// <summary>Runs a command of the operator, tells its outcome, and reports a crash.</summary>

@@ -75,8 +75,8 @@ public sealed class BackupsWorkload(World world) : Workload(world)
         var good = results.OfType<SavedBackup>().ToList();
         if (place.Keep is null)
         {
-            // A command that did not report the backup good may still have replaced the file.
-            var newest = good.FirstOrDefault() ?? place.Good.FirstOrDefault();
+            // A command that did not report the backup good may still have replaced the file, under the key of now.
+            var newest = good.FirstOrDefault() ?? (place.Good is [var older] ? older with { Keys = KeySettings.Of(commands[0].Server) } : null);
             place.Good.Clear();
             place.Good.AddRange(newest is null ? [] : [newest with { EndedAt = World.Now }]);
         }

@@ -16,9 +16,13 @@ internal static class CopySite
     public static async Task<Site?> StartAsync(Workload workload, SavedBackup backup, string name, int servers, JsonObject keys)
     {
         var copy = Build(workload.World, backup.Site, name, servers, keys);
-        copy.Servers[0].WriteConfiguration();
-        var result = await copy.Servers[0].Machine.RunHereAsync(backup.RestoreLine(workload.World), CancellationToken.None);
-        workload.Tell($"bayou restore exits with {result.ExitCode}: {result.Output.ReplaceLineEndings(" ")}");
+        var result = await RestoreAsync(workload, backup, copy.Servers[0]);
+        foreach (var key in backup.ReplacedKeys.TakeWhile(_ => result.Errors.Contains("with another key", StringComparison.Ordinal)))
+        {
+            copy.Settings.Block("streaming")["prev_key"] = key;
+            result = await RestoreAsync(workload, backup, copy.Servers[0]);
+        }
+
         if (!result.IsDone)
         {
             var anomaly = BackupCommands.HasCrashed(result) ? "its restore crashes" : "its restore is refused";
@@ -42,6 +46,14 @@ internal static class CopySite
         server.TryHold();
         return server.Machine.KillAsync();
     }));
+
+    private static async Task<CommandResult> RestoreAsync(Workload workload, SavedBackup backup, Server server)
+    {
+        server.WriteConfiguration();
+        var result = await server.Machine.RunHereAsync(backup.RestoreLine(workload.World), CancellationToken.None);
+        workload.Tell($"bayou restore exits with {result.ExitCode}: {$"{result.Output}{result.Errors.Split('\n')[0]}".ReplaceLineEndings(" ")}");
+        return result;
+    }
 
     private static Site Build(World world, Site original, string name, int servers, JsonObject keys)
     {

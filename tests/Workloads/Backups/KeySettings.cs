@@ -24,6 +24,8 @@ internal static class KeySettings
         return keys;
     }
 
+    public static string? KeyIn(JsonObject keys) => (string?)keys["streaming"]?["encryption_key"];
+
     public static void Replace(JsonObject settings, JsonObject keys)
     {
         foreach (var (block, key) in Names)

@@ -12,6 +12,14 @@ namespace Bayou.Workloads.Backups;
 /// <param name="Keys">The settings that named the site's keys then.</param>
 public sealed record SavedBackup(Site Site, string Place, string? Generation, TimeSpan BegunAt, TimeSpan EndedAt, JsonObject Keys)
 {
+    /// <summary>The key of the asked process when the command began; null for none.</summary>
+    public string? FirstKey { get; init; }
+
+    /// <summary>Keys that were replaced while the command ran. Generations outlast restarts, and need the key of the server that began them.</summary>
+    public IEnumerable<string> ReplacedKeys => KeySettings.KeyIn(Keys) is { } last
+        ? Site.FormerKeys.SkipWhile(key => FirstKey is not null && key != FirstKey).TakeWhile(key => key != last)
+        : [];
+
     /// <summary>The beginning of each command line that restores it.</summary>
     public List<string> RestoreLine(World world) =>
         ["restore", "--from", world.Stage.PathOf(Place), .. Generation is null ? Array.Empty<string>() : ["--generation", Generation]];

@@ -11,6 +11,7 @@ namespace Bayou.Workloads.Backups;
 public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient client, StreamPast past)
 {
     private int _files;
+    private string? _complaint;
 
     public JetStreamClient Client => client;
 
@@ -71,8 +72,9 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         else
         {
             storing?.Invoke();
-            restore.Messages = await workload.RestoreLiveAsync(
+            (restore.Messages, var complaint) = await workload.RestoreLiveAsync(
                 random.Pick(site.Processes), backup.Saved!, QualifiedName, killAfter: random.Chance(0.15) ? random.Seconds(0.005, 0.5) : null);
+            _complaint = complaint ?? _complaint;
         }
 
         restore.EndedAt = World.Now;
@@ -89,7 +91,8 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         });
         if (!isRestored)
         {
-            throw new StuckException($"good {backup.Kind}: is never restored into a running site", $"{past.Stream} from {backup}");
+            var reason = backup.Saved is null ? "" : $", {_complaint}";
+            throw new StuckException($"good {backup.Kind}: is never restored into a running site{reason}", $"{past.Stream} from {backup}");
         }
     }
 }

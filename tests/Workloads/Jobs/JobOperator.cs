@@ -85,7 +85,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
             restore = async () =>
             {
                 restoring();
-                return await workload.RestoreLiveAsync(Pick(), backup, QualifiedBox) is not null;
+                return (await workload.RestoreLiveAsync(Pick(), backup, QualifiedBox)).Messages is not null;
             };
         }
         else if (await client.SnapshotAsync(box.Name, transfer) is { } snapshot)

@@ -22,6 +22,7 @@ public static class KeyChange
     {
         var shared = hands.Site.Settings.Block("streaming");
         var (former, key) = ((string?)shared[Key], $"key of {hands.Site} since {hands.World.Now.Ticks}");
+        hands.Site.FormerKeys.AddRange(former is null ? [] : [former]);
 
         // Each process gets the key when it is down, since one that finds it in its file refuses every reload.
         await hands.RestartEachAsync(server =>

@@ -24,6 +24,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Short work that is awaited before such a backup, so that messages are under way when it begins.</summary>
     public List<Func<Task>> BeforeBackup { get; } = [];
 
+    /// <summary>The encryption keys that a new one has replaced or is replacing, oldest first.</summary>
+    public List<string> FormerKeys { get; } = [];
+
     public Troubles Troubles { get; } = new();
 
     /// <summary>The regions that the remotes of a leaf list.</summary>
