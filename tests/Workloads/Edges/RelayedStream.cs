@@ -95,7 +95,14 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
     {
         twin.Missing.Where(message => !isOwed(message)).ToList().ForEach(message => twin.Excuse(message, "it may have been at another site then"));
         var auditor = workload.ConnectJetStream(backup.Copy, account.Owner, "auditor");
-        await auditor.ReadIntoAsync(stream, twin);
+
+        // A letter in an outbox is reported by the workload of its consumer.
+        foreach (var stored in (await auditor.ReadAsync(stream)).Where(stored => !stored.IsLetter || stream[0] != '$'))
+        {
+            twin.Receive(stored.Payload, $"stored in {stream} at sequence {stored.Sequence}");
+        }
+
+        twin.Close();
         await auditor.Nats.CloseAsync();
     }
 }

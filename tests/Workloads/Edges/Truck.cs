@@ -100,11 +100,9 @@ internal sealed class Truck
     /// <summary>Waits until the outbox is empty. If it stands, says why, and helps it on where an operator could.</summary>
     public async Task SettleAsync()
     {
-        if (!await EmptiesAsync() && await ReadWaitingAsync() is [var first, ..] && !Array.Exists(_forwarded, subject => Covers(subject, first.Subject)))
+        for (var isHelped = true; isHelped && !await EmptiesAsync();)
         {
-            Ledger.Report("outbox: stands for good, at a message whose subject a reload has taken out of forward", $"{Site}: {_lastProblem}", first);
-            SetSubjects(_subjects);
-            await EmptiesAsync();
+            isHelped = await HelpOnAsync();
         }
 
         if (await ReadWaitingAsync() is [var oldest, ..] left)
@@ -128,6 +126,36 @@ internal sealed class Truck
         : Task.CompletedTask;
 
     private static bool Covers(string filter, string subject) => subject.StartsWith(filter.TrimEnd('*', '>'), StringComparison.Ordinal);
+
+    /// <summary>Reports a cause that an operator can see in the first message, and removes it; false if there is none.</summary>
+    private async Task<bool> HelpOnAsync()
+    {
+        if (await _owner.ReadAsync(_outbox) is not [var first, ..] waiting)
+        {
+            return false;
+        }
+
+        var (details, message) = ($"{Site}: {_lastProblem}", Ledger.Find(first.Payload));
+        if (first.IsLetter)
+        {
+            Ledger.Report("outbox: stands for good, at a letter that a consumer has put into it", details, message);
+            foreach (var letter in waiting.Where(static stored => stored.IsLetter))
+            {
+                await _owner.InsistAsync($"STREAM.MSG.DELETE.{_outbox}", new JsonObject { ["seq"] = letter.Sequence });
+            }
+
+            return (await _owner.ReadAsync(_outbox)).TrueForAll(static stored => !stored.IsLetter);
+        }
+
+        if (!_subjects.Except(_forwarded).Any(subject => Covers(subject, first.Subject)))
+        {
+            return false;
+        }
+
+        Ledger.Report("outbox: stands for good, at a message whose subject a reload has taken out of forward", details, message);
+        SetSubjects(_subjects);
+        return true;
+    }
 
     private Task<bool> EmptiesAsync() =>
         World.EventuallyAsync(async () => (long?)(await _owner.CallAsync($"STREAM.INFO.{_outbox}"))["state"]?["messages"] == 0);
