@@ -27,6 +27,9 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
     /// <summary>Whether all copies are known to have their consumers here.</summary>
     public bool IsRead { get; set; }
 
+    /// <summary>The messages that were published before a copy last removed it from its sources.</summary>
+    public List<Message> BeforeRemoval { get; set; } = [];
+
     public IEnumerable<Message> Messages => _stored.Invited;
 
     public bool Has(Message message) => message.Subject.StartsWith($"{subject}.", StringComparison.Ordinal);
@@ -89,8 +92,12 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
         if (!await AwaitStateAsync(static state => (long)state["messages"]! == 0))
         {
             var consumers = await _client.CallAsync($"CONSUMER.NAMES.{name}");
+            var left = (await _client.ReadAsync(name)).ConvertAll(stored => workload.Ledger.Find(stored.Payload)!);
+            circumstance ??= retention == "workqueue" && left.TrueForAll(message => BeforeRemoval.Contains(message) && Copies[0].Has(message))
+                ? "which it copied before the source was removed and added again"
+                : null;
             const string Symptom = "origin: keeps messages that a copy should have taken";
-            workload.Ledger.Report(circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this}: {consumers}");
+            workload.Ledger.Report(circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this} has {left.Count}: {consumers}", left.FirstOrDefault());
         }
     }
 

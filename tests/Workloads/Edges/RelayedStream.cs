@@ -77,6 +77,9 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
         destination.Close();
     }
 
+    /// <summary>Whether a message is among those that have been read.</summary>
+    public bool Has(Message message) => _sequences.ContainsKey(message);
+
     /// <summary>Whether a message came only after a time, so that the place before it must have had it until then.</summary>
     public bool HasComeAfter(Message message, TimeSpan time) =>
         _sequences.TryGetValue(message, out var sequence) && _looks.Exists(look => look.AskedAt > time && look.Last < sequence);

@@ -108,6 +108,7 @@ public sealed class ShopsWorkload(World world) : Workload(world)
 
             _isEdited = true;
             _isInDoubt |= !(await _centre.Owner.CallAsync($"STREAM.UPDATE.{AllSales}", DescribeCentre())).IsSuccess;
+            shop.BeforeRemoval = _sourced.Contains(shop) ? shop.BeforeRemoval : [.. shop.Messages];
             Ledger.Count("shops: changes of sources");
         }
     }
