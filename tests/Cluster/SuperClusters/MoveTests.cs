@@ -69,7 +69,9 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
 
         var jobs = await consumer.FetchAsync<int>(new NatsJSFetchOpts { MaxMsgs = 4 }, cancellationToken: Cancellation).ToListAsync(Cancellation);
         await Task.WhenAll(ConfirmAsync(jobs[0].ReplyTo!), ConfirmAsync(jobs[2].ReplyTo!));
-        await stream.DeleteMessageAsync(new StreamMsgDeleteRequest { Seq = 106 }, Cancellation);
+
+        // An erasure would wipe the id too, if it came before the move.
+        await stream.DeleteMessageAsync(new StreamMsgDeleteRequest { Seq = 106, NoErase = true }, Cancellation);
         var before = await DescribeAsync();
 
         await east.PlaceAsync("JOBS", West);
