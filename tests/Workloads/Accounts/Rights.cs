@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Accounts;
@@ -10,16 +11,9 @@ internal sealed record Rights(List<string> Allow, List<string> Deny)
         random.Chance(0.5) ? [.. patterns.Where(_ => random.Chance(0.5))] : [],
         random.Chance(0.5) ? [.. patterns.Where(_ => random.Chance(0.2))] : []);
 
-    /// <summary>Whether a pattern matches all subjects of another, which may be a plain subject.</summary>
-    public static bool Covers(string pattern, string other)
-    {
-        var (wide, narrow) = (pattern.Split('.'), other.Split('.'));
-        return (wide[^1] == ">" ? narrow.Length >= wide.Length : narrow.Length == wide.Length)
-            && wide.Zip(narrow).All(static pair => pair.First == ">" || pair.First == pair.Second || (pair.First == "*" && pair.Second != ">"));
-    }
-
     public bool Permit(string subject) =>
-        (Allow.Count == 0 || Allow.Exists(pattern => Covers(pattern, subject))) && !Deny.Exists(pattern => Covers(pattern, subject));
+        (Allow.Count == 0 || Allow.Exists(pattern => SubjectFilter.Covers(pattern, subject)))
+        && !Deny.Exists(pattern => SubjectFilter.Covers(pattern, subject));
 
     /// <summary>Its block. Inboxes are always allowed, since the client needs them.</summary>
     public JsonObject ToJson() => new() { ["allow"] = Allow.Concat(Allow.Count > 0 ? ["_INBOX.>"] : []).ToJson(), ["deny"] = Deny.ToJson() };

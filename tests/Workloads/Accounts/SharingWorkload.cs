@@ -134,7 +134,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
     {
         var message = Ledger.Issue(member.Client.Name, member.Login.Account, subject, Random.Size(1, 500));
         List<(Account Account, string Subject)> places = member.Publish.Permit(subject) ? [(member.Login.Account, subject)] : [];
-        if (places.Count > 0 && _imports.Find(import => Rights.Covers(import.Subject, subject) && (import.IsOn || !_isSettled)) is { } import
+        if (places.Count > 0 && _imports.Find(import => SubjectFilter.Covers(import.Subject, subject) && (import.IsOn || !_isSettled)) is { } import
             && member.Login.Account == (import.Kind == "stream" ? _sites.Exporter : _sites.Importer))
         {
             places.Add((import.Kind == "stream" ? _sites.Importer : _sites.Exporter, import.Rename(subject)));
@@ -143,7 +143,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
 
         var hearers = _listeners.FindAll(listener => places.Exists(place => listener.Hears(place.Account, place.Subject))).ConvertAll(static one => one.Heard);
         hearers.ForEach(hearer => hearer.Allow(message));
-        if (places.Exists(static place => Rights.Covers("taken.>", place.Subject)))
+        if (places.Exists(static place => SubjectFilter.Covers("taken.>", place.Subject)))
         {
             _stored.Allow(message);
         }
@@ -177,7 +177,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
     {
         /// <summary>A subscription must be allowed as a whole, and what is denied is filtered out of it.</summary>
         public bool Hears(Account account, string subject) =>
-            account == Member.Login.Account && Rights.Covers(Pattern, subject) && Member.Subscribe.Permit(Pattern) && Member.Subscribe.Permit(subject);
+            account == Member.Login.Account && SubjectFilter.Covers(Pattern, subject) && Member.Subscribe.Permit(Pattern) && Member.Subscribe.Permit(subject);
     }
 
     /// <summary>An import under its own subject, behind a prefix, or under another subject.</summary>

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 using Bayou.Workloads.Stages;
 
@@ -27,7 +28,7 @@ public static partial class BackupCommands
             server.Site.BeginBackup();
         }
 
-        var result = await RunAsync(workload, [.. line, "--server", server.AdminUrl], killAfter);
+        var result = await workload.RunCommandAsync(server, line, killAfter);
         workload.Ledger.Count($"backups: {(result.IsDone ? "good" : result.ExitCode == CommandResult.Killed ? "killed" : "failed")}");
         var generation = keep is null ? null : GenerationName().Match(result.Output).Value;
         return result.IsDone ? new SavedBackup(server.Site, place, generation, begun, world.Now, KeySettings.Of(server)) { FirstKey = firstKey } : null;
@@ -40,30 +41,13 @@ public static partial class BackupCommands
     public static async Task<(long? Messages, string? Complaint)> RestoreLiveAsync(
         this Workload workload, Server server, SavedBackup backup, string stream, TimeSpan? killAfter = null)
     {
-        var result = await RunAsync(workload, [.. backup.RestoreLine(workload.World), "--stream", stream, "--server", server.AdminUrl], killAfter);
+        var result = await workload.RunCommandAsync(server, [.. backup.RestoreLine(workload.World), "--stream", stream], killAfter);
         var complaint = result.IsDone || result.ExitCode == CommandResult.Killed
             ? null
             : LogWatch.KindOf(result.Errors.Replace(stream, "_", StringComparison.Ordinal));
         workload.Ledger.Count($"restores into a running site: {(result.IsDone ? "good" : complaint ?? "killed")}");
         return (result.IsDone ? CountIn(result) : null, complaint);
     }
-
-    /// <summary>Runs a command of the operator, tells its outcome, and reports a crash.</summary>
-    internal static async Task<CommandResult> RunAsync(Workload workload, IReadOnlyList<string> line, TimeSpan? killAfter = null)
-    {
-        using var kill = new CancellationTokenSource(killAfter ?? Timeout.InfiniteTimeSpan, workload.World.Time);
-        var result = await workload.World.Stage.RunAsync(line, kill.Token);
-        workload.Tell($"bayou {line[0]} exits with {result.ExitCode}: {$"{result.Output}{result.Errors.Split('\n')[0]}".ReplaceLineEndings(" ")}");
-        if (HasCrashed(result))
-        {
-            workload.Ledger.Report($"command: {line[0]} crashes, {LogWatch.KindOf(result.Errors)}", $"bayou {string.Join(' ', line)}: {result.Errors}");
-        }
-
-        return result;
-    }
-
-    internal static bool HasCrashed(CommandResult result) =>
-        result.ExitCode == CommandResult.Crashed || result.Errors.Contains("Unhandled exception", StringComparison.Ordinal);
 
     /// <summary>The generations that <c>--list</c> or <c>--verify</c> has printed.</summary>
     internal static List<string> GenerationsIn(CommandResult result) => [.. GenerationName().Matches(result.Output).Select(static name => name.Value)];

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Backups;
@@ -96,7 +97,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
             return;
         }
 
-        var result = await BackupCommands.RunAsync(this, ["backup", option, World.Stage.PathOf(place.Name)]);
+        var result = await this.RunCommandAsync(server: null, ["backup", option, World.Stage.PathOf(place.Name)]);
         if (!result.IsDone)
         {
             Ledger.Report($"good backup: {option} fails", $"{place.Name}: {result.Output}{result.Errors}");

@@ -25,7 +25,7 @@ internal static class CopySite
 
         if (!result.IsDone)
         {
-            var anomaly = BackupCommands.HasCrashed(result) ? "its restore crashes" : "its restore is refused";
+            var anomaly = result.HasCrashed ? "its restore crashes" : "its restore is refused";
             workload.Ledger.Report($"good backup: {anomaly}, {LogWatch.KindOf(result.Errors)}", $"{backup} of {backup.Site}: {result.Errors}");
             return null;
         }

@@ -14,12 +14,7 @@ internal sealed record Audience(Account Account, string Filter, string? Queue, D
     /// <summary>The last message of each publisher.</summary>
     public Dictionary<string, Message> Newest { get; } = [];
 
-    public bool Wants(Message message)
-    {
-        var (wanted, tokens) = (Filter.Split('.'), message.Subject.Split('.'));
-        return message.Account == Account && (wanted[^1] == ">" ? wanted.Length <= tokens.Length : wanted.Length == tokens.Length)
-            && wanted.Zip(tokens).All(static pair => pair.First is "*" or ">" || pair.First == pair.Second);
-    }
+    public bool Wants(Message message) => message.Account == Account && SubjectFilter.Covers(Filter, message.Subject);
 }
 
 /// <summary>A client with its subscription.</summary>

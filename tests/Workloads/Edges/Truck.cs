@@ -125,8 +125,6 @@ internal sealed class Truck
         ? _hub.CheckRestoredAsync(backup, _outbox, _waiting.InBackup(backup), message => _hub.HasComeAfter(message, backup.EndedAt) && !HasUsedId(message))
         : Task.CompletedTask;
 
-    private static bool Covers(string filter, string subject) => subject.StartsWith(filter.TrimEnd('*', '>'), StringComparison.Ordinal);
-
     /// <summary>Reports a cause that an operator can see in the first message, and removes it; false if there is none.</summary>
     private async Task<bool> HelpOnAsync()
     {
@@ -147,7 +145,7 @@ internal sealed class Truck
             return (await _owner.ReadAsync(_outbox)).TrueForAll(static stored => !stored.IsLetter);
         }
 
-        if (!_subjects.Except(_forwarded).Any(subject => Covers(subject, first.Subject)))
+        if (!_subjects.Except(_forwarded).Any(subject => SubjectFilter.Covers(subject, first.Subject)))
         {
             return false;
         }

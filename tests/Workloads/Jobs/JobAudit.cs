@@ -15,12 +15,12 @@ internal sealed class JobAudit
 
     private readonly JobQueue _queue;
     private readonly LetterBox _box;
-    private readonly StreamView _letterView;
+    private readonly WatchedStream _letterView;
     private readonly HashSet<(Job? Job, string? Consumer)> _letters;
     private readonly List<Job> _stored;
     private readonly HashSet<Job> _isStored;
 
-    private JobAudit(JobQueue queue, LetterBox box, List<StoredMessage> stored, StreamView letters)
+    private JobAudit(JobQueue queue, LetterBox box, List<StoredMessage> stored, WatchedStream letters)
     {
         (_queue, _box, _letterView) = (queue, box, letters);
         _letters = [.. letters.Messages.Select(letter => (queue.Find(letter.Payload), letter.Headers[LetterBox.ConsumerHeader]))];
@@ -29,7 +29,7 @@ internal sealed class JobAudit
     }
 
     /// <summary>Reads the queue first, so that a job which becomes a letter meanwhile is seen at least once.</summary>
-    public static async Task<JobAudit> TakeAsync(JobQueue queue, LetterBox box, StreamView jobs, StreamView letters)
+    public static async Task<JobAudit> TakeAsync(JobQueue queue, LetterBox box, WatchedStream jobs, WatchedStream letters)
     {
         var stored = await jobs.LookAsync();
         await letters.LookAsync();

@@ -118,7 +118,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
     /// <summary>Lifts the limit, waits until the queues have handed over all that is owed, and reads the copy.</summary>
     private async Task<List<StoredMessage>> CollectAsync(Site site, JetStreamClient client, Destination copied)
     {
-        var view = new StreamView(client, Copy);
+        var view = new WatchedStream(client, Copy);
         await view.LookAsync();
         await (view.Info.IsSuccess ? view.LiftLimitsAsync(site) : throw new StuckException("copy of a queue: is gone", $"{site} answers {view.Info}"));
         await World.EventuallyAsync(async () => !copied.Missing.Except((await view.LookAsync()).Select(stored => Ledger.Find(stored.Payload))).Any());

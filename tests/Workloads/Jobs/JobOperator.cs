@@ -7,7 +7,7 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Jobs;
 
 /// <summary>The operator's work on letters and their stream. One thing is done at a time.</summary>
-internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox box, JetStreamClient client, StreamView letters)
+internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox box, JetStreamClient client, WatchedStream letters)
 {
     private readonly SiteOperator _hands = new(workload, queue.Site);
 

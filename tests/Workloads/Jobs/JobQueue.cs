@@ -80,7 +80,7 @@ internal sealed class JobQueue
     /// <summary>The consumers of which one has to do a job: all those of a work queue, and elsewhere each by itself.</summary>
     public List<Crew> TeamOf(Crew crew) => IsWorkQueue ? Crews : [crew];
 
-    public async Task PublishAsync(JetStreamClient publisher, StreamView view, Random random, Temper temper, bool isTiny)
+    public async Task PublishAsync(JetStreamClient publisher, WatchedStream view, Random random, Temper temper, bool isTiny)
     {
         var (lane, key) = (random.Pick(Lanes), random.Next(_keys));
         var size = isTiny ? 0 : random.Chance(_largeShare) ? random.Size(5000, 40_000) : random.Size(1, 300);

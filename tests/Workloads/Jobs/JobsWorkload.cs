@@ -16,8 +16,8 @@ public sealed class JobsWorkload(World world) : Workload(world)
     private Workers _workers = null!;
     private JetStreamClient _owner = null!;
     private JetStreamClient _publisher = null!;
-    private StreamView _jobs = null!;
-    private StreamView _letters = null!;
+    private WatchedStream _jobs = null!;
+    private WatchedStream _letters = null!;
     private JobOperator _operator = null!;
     private Temper[] _tempers = [];
     private bool _isFlooded;
@@ -41,7 +41,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         _queue = new JobQueue(this, Random, _site, account, mayHaveLimits: !_isFlooded);
         _tempers = [.. Enumerable.Repeat(Temper.Good, Random.Pick(4, 12, 30)), Temper.Poison, .. Enum.GetValues<Temper>().Where(_ => Random.Chance(0.5))];
         (_owner, _publisher) = (ConnectJetStream(_site, account.Owner, "owner"), ConnectJetStream(_site, account.Owner, "publisher"));
-        (_jobs, _letters) = (new StreamView(_owner, JobQueue.Name), new StreamView(_owner, _box.Name));
+        (_jobs, _letters) = (new WatchedStream(_owner, JobQueue.Name), new WatchedStream(_owner, _box.Name));
         (_workers, _operator) = (new Workers(this, new Random(Random.Next()), _queue, _box), new JobOperator(this, _queue, _box, _owner, _letters));
         Tell($"has {_queue.Config.ToJsonString()} at {_site} in {account}, with the policies {_policies}");
         Tell(_box.IsMissing ? $"has no {_box.Name}" : $"has {_box.Config.ToJsonString()}");

@@ -41,7 +41,7 @@ internal sealed class LetterBox
     public List<(TimeSpan From, TimeSpan Until)> Absences { get; } = [];
 
     /// <summary>Whether a stream with this info may refuse the letter of a job.</summary>
-    public static bool MayRefuse(StreamView box, Job job)
+    public static bool MayRefuse(WatchedStream box, Job job)
     {
         if (box.Info["config"] is not { } config)
         {

@@ -12,7 +12,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
 
     public async Task CheckAsync()
     {
-        var (jobs, letters) = (new StreamView(_client, JobQueue.Name), new StreamView(_client, box.Name));
+        var (jobs, letters) = (new WatchedStream(_client, JobQueue.Name), new WatchedStream(_client, box.Name));
         var audit = await JobAudit.TakeAsync(queue, box, jobs, letters);
         var mayLackBox = box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= backup.BegunAt);
 
@@ -38,7 +38,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
     }
 
     /// <summary>Lets nothing wait any more, and acknowledges all that comes.</summary>
-    private async Task DrainAsync(Crew crew, List<Job> open, StreamView letters)
+    private async Task DrainAsync(Crew crew, List<Job> open, WatchedStream letters)
     {
         var config = (await _client.RequireAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}"))["config"]!.DeepClone().AsObject();
         (config.Block("metadata")["bayou.order_by"], config["max_ack_pending"]) = ("off", 1000);

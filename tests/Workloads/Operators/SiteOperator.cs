@@ -69,24 +69,8 @@ public sealed class SiteOperator(Workload workload, Site site)
     }
 
     /// <summary>Runs a command against a server once, and reports a crash.</summary>
-    public async Task<CommandResult> RunAsync(Server server, IReadOnlyList<string> line, TimeSpan? killAfter = null)
-    {
-        using var kill = new CancellationTokenSource(killAfter ?? Timeout.InfiniteTimeSpan, World.Time);
-        var result = await World.Stage.RunAsync([.. line, "--server", server.AdminUrl], kill.Token);
-        var (command, said) = ($"bayou {string.Join(' ', line)}", $"{result.Errors}{result.Output}".ReplaceLineEndings(" "));
-        workload.Tell($"{command} at {server} exits with {result.ExitCode}: {said[..Math.Min(said.Length, 200)]}");
-        World.Ledger.Count($"commands: {line[0]} {line[1]}, {(result.IsDone ? "done" : "not done")}");
-        if (result.ExitCode == CommandResult.Crashed || result.Errors.Contains("Unhandled exception", StringComparison.Ordinal))
-        {
-            World.Ledger.Report($"command: {line[0]} {line[1]} crashes, {LogWatch.KindOf(result.Errors)}", $"{command}: {result.Errors}");
-        }
-        else if (result.ExitCode == 2)
-        {
-            World.Ledger.Report($"command: {line[0]} {line[1]} refuses its command line", $"{command}: {result.Errors}");
-        }
-
-        return result;
-    }
+    public Task<CommandResult> RunAsync(Server server, IReadOnlyList<string> line, TimeSpan? killAfter = null) =>
+        workload.RunCommandAsync(server, line, killAfter);
 
     /// <summary>Reads a page of JSON once; null unless its status is 200.</summary>
     public async Task<JsonNode?> ReadAsync(Server server, string path) =>

@@ -12,4 +12,6 @@ public sealed record CommandResult(int ExitCode, string Output, string Errors)
     public const int Crashed = 134;
 
     public bool IsDone => ExitCode == 0;
+
+    public bool HasCrashed => ExitCode == Crashed || Errors.Contains("Unhandled exception", StringComparison.Ordinal);
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Buckets;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
 
 namespace Bayou.Workloads.Streams;
@@ -104,7 +105,7 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
             _messages.Add(message);
             _stored.Expect(message);
             _consumers.Keys.ToList().ForEach(consumer => consumer.Invite(message));
-            if (DrawnStream.Matches("feed.b.*", message.Subject))
+            if (SubjectFilter.Covers("feed.b.*", message.Subject))
             {
                 _ordered.Expect(message);
             }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
 
 namespace Bayou.Workloads.Streams;
@@ -137,5 +138,5 @@ internal sealed class DrawnConsumer
         }
     }
 
-    private bool Wants(string subject) => Array.Exists(_filters, filter => DrawnStream.Matches(filter, subject));
+    private bool Wants(string subject) => Array.Exists(_filters, filter => SubjectFilter.Covers(filter, subject));
 }

@@ -46,10 +46,6 @@ internal sealed class DrawnStream
     /// <summary>Publishes circle where leaves and regions form a ring, which would hide all that these workloads look for.</summary>
     public static bool Fits(World world) => !world.Leaves.Exists(static leaf => leaf.SpansRegions);
 
-    /// <summary>Whether a subject matches a filter that has no wildcard but at its end.</summary>
-    public static bool Matches(string filter, string subject) =>
-        filter[^1] is '>' or '*' ? subject.StartsWith(filter[..^1], StringComparison.Ordinal) : filter == subject;
-
     public JetStreamClient Connect(string role, Site? site = null) => _workload.ConnectJetStream(site ?? Site, Account.Owner, role);
 
     public Task CreateAsync()

@@ -114,7 +114,7 @@ public sealed class LimitsWorkload(World world) : Workload(world)
                 message,
                 !_hasTtls || Random.Chance(0.6) ? null : Random.Chance(0.2) ? TimeSpan.MaxValue : TimeSpan.FromSeconds(Random.Size(1, 20) * World.Slowness),
                 Random.Chance(_rollups) ? Random.Pick("sub", "sub", "all") : null,
-                !_needsInterest || DrawnStream.Matches("limited.a.*", message.Subject));
+                !_needsInterest || SubjectFilter.Covers("limited.a.*", message.Subject));
             Headers headers = Random.Chance(0.3) ? [(JetStreamClient.MessageId, message.Name)] : [];
             headers.AddRange(entry.Ttl is { } ttl ? [("Nats-TTL", ttl == TimeSpan.MaxValue ? "never" : $"{(int)ttl.TotalSeconds}s")] : []);
             headers.AddRange(entry.Rollup is { } rollup ? [("Nats-Rollup", rollup)] : []);

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
 
 namespace Bayou.Workloads.Streams;
 
@@ -78,7 +79,7 @@ internal sealed class LocalCopy(Workload workload, DrawnStream origin, string na
             return;
         }
 
-        var owed = originals.FindAll(one => DrawnStream.Matches(_filter, one.Subject) && _isFromStart(one));
+        var owed = originals.FindAll(one => SubjectFilter.Covers(_filter, one.Subject) && _isFromStart(one));
         await workload.World.EventuallyAsync(async () => (long)(await client.RequireAsync($"STREAM.INFO.{name}"))["state"]!["messages"]! >= owed.Count);
         var (copies, kind) = (await client.ReadAsync(name), backup is null ? $"local {Kind}" : $"restored local {Kind}");
         workload.Ledger.Count($"arrivals: {kind}", copies.Count);

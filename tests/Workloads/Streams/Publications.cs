@@ -124,7 +124,7 @@ internal sealed class Publications(Workload workload, DrawnStream stream, bool n
         var filter = headers["Nats-Expected-Last-Subject-Sequence-Subject"] ?? one.Subject;
         var isMet = Allows("Nats-Expected-Last-Sequence", one.Sequence - 1)
             && (headers["Nats-Expected-Last-Subject-Sequence"] is null || Allows(
-                "Nats-Expected-Last-Subject-Sequence", stored.Take(index).LastOrDefault(other => DrawnStream.Matches(filter, other.Subject))?.Sequence ?? 0))
+                "Nats-Expected-Last-Subject-Sequence", stored.Take(index).LastOrDefault(other => SubjectFilter.Covers(filter, other.Subject))?.Sequence ?? 0))
             && (headers["Nats-Expected-Last-Msg-Id"] is not { } id || (index > 0 && stored[index - 1].Headers[JetStreamClient.MessageId] == id));
         return isMet ? null : "has a message whose expectation was not met";
 

@@ -1,3 +1,4 @@
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
 
 namespace Bayou.Workloads.Streams;
@@ -21,7 +22,7 @@ internal sealed class RemovalHistory
         var later = Entries.FindAll(other => other != entry && other.Message.SentAt <= time && !other.Message.IsRefused && !(other.Sequence < entry.Sequence));
         return !entry.IsWanted || age >= entry.Ttl || later.Exists(other => other.RollsUp(entry))
             || Removals.Exists(removal => removal.AskedAt <= time && !(removal.DoneAt < entry.Message.SentAt) && removal.Covers(entry)
-                && later.Count(other => DrawnStream.Matches(removal.Filter, other.Message.Subject)) >= removal.Keep)
+                && later.Count(other => SubjectFilter.Covers(removal.Filter, other.Message.Subject)) >= removal.Keep)
             || Updates.Where((limits, index) => limits.AskedAt <= time && !IsReplaced(index, entry.Message.SentAt)).Any(limits =>
                 (entry.Ttl != TimeSpan.MaxValue && age >= limits.Age)
                 || later.Count(other => other.Message.Subject == entry.Message.Subject) >= limits.PerSubject
@@ -61,7 +62,7 @@ internal sealed class RemovalHistory
     {
         public TimeSpan? DoneAt { get; set; }
 
-        public bool Covers(Entry entry) => entry.Sequence >= First && entry.Sequence <= Last && DrawnStream.Matches(Filter, entry.Message.Subject);
+        public bool Covers(Entry entry) => entry.Sequence >= First && entry.Sequence <= Last && SubjectFilter.Covers(Filter, entry.Message.Subject);
     }
 
     internal sealed record Limits(TimeSpan AskedAt, int? Messages, int? Bytes, int? PerSubject, TimeSpan? Age, bool DiscardsNew)

@@ -30,9 +30,6 @@ public sealed class NatsClient
         world.Detach(name, KeepConnectedAsync());
     }
 
-    /// <summary>Raised for each <c>-ERR</c>, with its text.</summary>
-    public event Action<string>? Refused;
-
     public World World { get; }
 
     public string Name { get; }
@@ -102,9 +99,6 @@ public sealed class NatsClient
 
     /// <summary>Waits until the server has read all that was sent; false if the connection ends first.</summary>
     public Task<bool> FlushAsync() => Server is null ? Task.FromResult(false) : PingAsync();
-
-    /// <summary>Drops the connection without a word, and makes a new one.</summary>
-    public void Reconnect() => _wire?.Reset();
 
     /// <summary>Ends for good, in good order or like a crash.</summary>
     public async Task CloseAsync(bool isCrash = false)
@@ -259,7 +253,6 @@ public sealed class NatsClient
                 break;
             case "-ERR":
                 Speak("gets", line, headers: null, []);
-                Refused?.Invoke(line[verb.Length..].Trim(' ', '\''));
                 break;
             case "INFO":
                 break;

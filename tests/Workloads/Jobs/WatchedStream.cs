@@ -5,7 +5,7 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Jobs;
 
 /// <summary>The messages of a stream that is looked at again and again. Its info says which sequences are there, and only new ones are read.</summary>
-internal sealed class StreamView(JetStreamClient client, string stream)
+internal sealed class WatchedStream(JetStreamClient client, string stream)
 {
     private readonly Dictionary<long, StoredMessage> _known = [];
 

@@ -6,7 +6,7 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Edges;
 
 /// <summary>Domains that each have a work queue and its consumer, mostly of the same names. Their clients may be in other domains.</summary>
-public sealed class FleetWorkload(World world) : Workload(world)
+public sealed class DomainsWorkload(World world) : Workload(world)
 {
     private const string Consumer = "worker";
 
