@@ -172,7 +172,7 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
 
     private async Task DisturbAsync()
     {
-        var (commands, hasOperator) = (new ChannelCommands(new SiteOperator(this, _home), _account, _channels, _subscribers), Random.Chance(0.5));
+        var (commands, hasOperator) = (new ChannelCommands(new SiteOperator(this, _home), _account, _channels, _subscribers), Random.Chance(0.8));
         for (var latecomers = 0; await PauseAsync(3);)
         {
             var random = new Random(Random.Next());

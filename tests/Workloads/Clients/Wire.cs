@@ -17,6 +17,7 @@ public sealed class Wire
     private ArrayBufferWriter<byte> _waiting = new();
     private ArrayBufferWriter<byte> _leaving = new();
     private Task _writing = Task.CompletedTask;
+    private WebSocketFrames? _frames;
 
     private Wire(World world, ClientStream stream) => (_world, _stream) = (world, stream);
 
@@ -34,6 +35,15 @@ public sealed class Wire
         {
             return null;
         }
+    }
+
+    /// <summary>Connects to the port for WebSocket and sends the handshake. Nothing may be sent until the server has spoken.</summary>
+    public static async Task<Wire?> OpenWebSocketAsync(World world, Server server, WebSocketFrames frames, string headers)
+    {
+        var wire = await OpenAsync(world, server, Port.WebSocket);
+        wire?._frames = frames;
+        wire?.Send(WebSocketFrames.Handshake(server.AddressOf(Port.WebSocket), headers));
+        return wire;
     }
 
     public void Send(ReadOnlySpan<byte> bytes)
@@ -58,7 +68,7 @@ public sealed class Wire
         while (IsOpen && await ReadSomeAsync(buffer.AsMemory(filled)) is > 0 and var count)
         {
             filled += count;
-            var taken = parse(buffer.AsSpan(0, filled));
+            var taken = _frames?.Unwrap(buffer.AsSpan(0, filled), parse) ?? parse(buffer.AsSpan(0, filled));
             buffer.AsSpan(taken, filled - taken).CopyTo(buffer);
             filled -= taken;
             if (filled == buffer.Length)
@@ -113,7 +123,7 @@ public sealed class Wire
             while (IsOpen && _waiting.WrittenCount > 0)
             {
                 (_waiting, _leaving) = (_leaving, _waiting);
-                await _stream.Bytes.WriteAsync(_leaving.WrittenMemory);
+                await _stream.Bytes.WriteAsync(_frames?.Wrap(_leaving.WrittenMemory) ?? _leaving.WrittenMemory);
                 _leaving.ResetWrittenCount();
             }
         }

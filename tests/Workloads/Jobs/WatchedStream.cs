@@ -31,6 +31,7 @@ internal sealed class WatchedStream(JetStreamClient client, string stream)
             {
                 if (!deleted.Contains(sequence) && (_known.GetValueOrDefault(sequence) ?? await ReadAsync(sequence)) is { } message)
                 {
+                    client.Nats.World.Usage.NoteHeaders(message.Headers);
                     messages.Add(message);
                 }
             }

@@ -10,7 +10,7 @@ public sealed class ReplicasWorkload(World world) : EventLogWorkload(world)
 {
     public override bool Fits => Sites.Count > 0;
 
-    public override double Share => 0.2;
+    public override double Share => 0.3;
 
     protected override string Stream => "SCALED";
 
@@ -34,7 +34,7 @@ public sealed class ReplicasWorkload(World world) : EventLogWorkload(world)
             var random = new Random(Random.Next());
             var peer = random.Pick(Site.Servers).Name;
             var preferred = random.Chance(0.5) ? new JsonObject { ["placement"] = new JsonObject { ["preferred"] = peer } } : null;
-            await (random.Next(10) switch
+            await (random.Next(11) switch
             {
                 0 => AskAsync(owner, "STREAM.LEADER.STEPDOWN", $".{Stream}", preferred),
                 1 => AskAsync(owner, "CONSUMER.LEADER.STEPDOWN", $".{Stream}.{Consumer}", preferred),
@@ -43,6 +43,7 @@ public sealed class ReplicasWorkload(World world) : EventLogWorkload(world)
                 4 => AskAsync(administrator, "ACCOUNT.STREAM.MOVE", $".{Account}.{Stream}", new JsonObject { ["server"] = peer }),
                 5 => AskAsync(administrator, "ACCOUNT.STREAM.CANCEL_MOVE", $".{Account}.{Stream}", body: null),
                 6 => AskAsync(administrator, "SERVER.EVACUATE", "", new JsonObject { ["peer"] = peer }),
+                7 => AskAsync(owner, "STREAM.PEER.EVACUATE", $".{Stream}", new JsonObject { ["peer"] = peer }),
                 _ => ScaleAsync(random),
             });
         }

@@ -21,6 +21,7 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("cluster.no_advertise", [true]),
         ("cluster.connect_retries", [1, 30]),
         ("cluster.authorization.timeout", [1.5, 10]),
+        ("gateway.authorization.timeout", [2, 10]),
         ("gateway.ping_interval", ["1s", "10s"]),
         ("gateway.ping_max", [2, 4]),
         ("gateway.connect_retries", [3]),
@@ -60,17 +61,22 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("bayou.compress_streams", [false]),
     ];
 
-    /// <summary>To add one of these blocks would turn its feature on.</summary>
+    /// <summary>To add one of these blocks would turn its feature on. Few worlds have them, so their keys are drawn more often.</summary>
     private static readonly string[] Features = ["cluster", "authorization", "gateway", "leafnodes", "remotes"];
 
-    public override double Share => 0.35;
+    public override double Share => World.Regions.Count > 1 ? 0.7 : 0.45;
 
     public override void Configure()
     {
+        if (World.Regions.Count > 1 && Random.Chance(0.7))
+        {
+            World.Regions.ForEach(static site => site.Settings.Block("gateway").Block("authorization").Merge(new() { ["user"] = "peer", ["password"] = "w" }));
+        }
+
         foreach (var site in World.Sites)
         {
             var told = new List<string>();
-            foreach (var (path, values) in Choices.Where(_ => Random.Chance(0.3)))
+            foreach (var (path, values) in Choices.Where(choice => Random.Chance(Features.Contains(choice.Path.Split('.')[0]) ? 0.7 : 0.3)))
             {
                 var (keys, value) = (path.Split('.'), Random.Pick(values));
                 told.AddRange(FindBlocks(site.Settings, keys[..^1]).Where(block => block.TryAdd(keys[^1], value.DeepClone())).Select(_ => $"{path} {value}"));

@@ -10,6 +10,9 @@ public sealed class Login(Account account, JsonObject? entry)
     /// <summary>The user's entry in the configuration; null without a login.</summary>
     public JsonObject? Entry => entry;
 
+    /// <summary>Further lines of the handshake, for clients that speak WebSocket; null for the others.</summary>
+    public string? WebSocketHeaders { get; init; }
+
     public string? User => (string?)entry?["user"];
 
     public string? Password => (string?)entry?["password"];

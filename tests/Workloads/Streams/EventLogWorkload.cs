@@ -26,12 +26,15 @@ public class EventLogWorkload(World world) : Workload(world)
 
     protected Account Account { get; private set; } = null!;
 
+    /// <summary>Read once for each client.</summary>
+    protected virtual Login Login => Account.Owner;
+
     public override async Task SetUpAsync()
     {
         (Site, Account) = (Random.Pick(Sites), Random.Pick(World.Accounts));
         _stored = Ledger.Open("stream", Stream, Account, Promise.OnceInOrder);
         _read = Ledger.Open("pull consumer", $"{Stream}.{Consumer}", Account, new Promise(Repeats.Flagged));
-        var owner = ConnectJetStream(Site, Account.Owner, "owner");
+        var owner = ConnectJetStream(Site, Login, "owner");
         await owner.CreateStreamAsync(new JsonObject
         {
             ["name"] = Stream,
@@ -49,7 +52,7 @@ public class EventLogWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()));
 
-    public override Task SettleAsync() => ConnectJetStream(Site, Account.Owner, "auditor").ReadIntoAsync(Stream, _stored);
+    public override Task SettleAsync() => ConnectJetStream(Site, Login, "auditor").ReadIntoAsync(Stream, _stored);
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
@@ -58,7 +61,7 @@ public class EventLogWorkload(World world) : Workload(world)
             return;
         }
 
-        var (auditor, read) = (ConnectJetStream(backup.Copy, Account.Owner, "auditor"), _read.InBackup(backup, Promise.AtLeastOnce));
+        var (auditor, read) = (ConnectJetStream(backup.Copy, Login, "auditor"), _read.InBackup(backup, Promise.AtLeastOnce));
         await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
         using var drained = new CancellationTokenSource();
         var reading = ReadAsync(auditor, read, drained.Token);
@@ -70,7 +73,7 @@ public class EventLogWorkload(World world) : Workload(world)
 
     private async Task PublishAsync()
     {
-        var publisher = ConnectJetStream(Site, Account.Owner, "publisher");
+        var publisher = ConnectJetStream(Site, Login, "publisher");
         while (await PauseAsync(0.3))
         {
             var message = Ledger.Issue(publisher.Name, Account, $"{Topic}.{Random.Next(5)}", Random.Size(1, 2000));

@@ -119,7 +119,9 @@ public sealed class NatsClient
         while (!IsClosed && !World.Ended.IsCancellationRequested)
         {
             var server = _random.Pick(_servers());
-            if (await Wire.OpenAsync(World, server, Port.Clients) is { } wire)
+            if (await (Login.WebSocketHeaders is { } headers
+                ? Wire.OpenWebSocketAsync(World, server, new WebSocketFrames(_random), headers)
+                : Wire.OpenAsync(World, server, Port.Clients)) is { } wire)
             {
                 await ServeAsync(server, wire);
             }
