@@ -71,6 +71,8 @@ public sealed class GuestsWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync(_stored.Kind, TradeOnceAsync);
+
         // A letter that is due is tried at least every five seconds.
         await World.WaitAsync(8);
         await _owner.ReadIntoAsync(Open, _stored);
@@ -153,10 +155,16 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     {
         while (await PauseAsync(1))
         {
-            _trades.Add(Ledger.Issue(_owner.Name, _host, $"{Open}.{Random.Next(3)}", Random.Size(1, 300)));
-            _stored.Expect(_trades[^1]);
-            await _owner.PublishAsync(_trades[^1]);
+            await TradeOnceAsync();
         }
+    }
+
+    private async Task<Message> TradeOnceAsync()
+    {
+        _trades.Add(Ledger.Issue(_owner.Name, _host, $"{Open}.{Random.Next(3)}", Random.Size(1, 300)));
+        _stored.Expect(_trades[^1]);
+        await _owner.PublishAsync(_trades[^1]);
+        return _trades[^1];
     }
 
     private async Task VisitAsync()

@@ -64,6 +64,20 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         await PublishAsync(_discardsOld ? 0 : random.Next(4));
     }
 
+    /// <summary>Ends the doubts about its deletions, and requires that it takes a message if it is there and has room.</summary>
+    public async Task SettleAsync()
+    {
+        await _keeper.EndDoubtsAsync();
+        if (_limit is null && (!_past.WasDeletedBy(World.Now) || _past.StandingRestore(World.Now, World.Now) is not null))
+        {
+            await workload.RequireWriteAsync("stream after a restore", async () =>
+            {
+                await PublishAsync(1);
+                return _messages[^1];
+            });
+        }
+    }
+
     /// <summary>Reads the stream as it is now, or as a backup of its site has it.</summary>
     public async Task AuditAsync(JetStreamClient auditor, RestoredBackup? backup)
     {
@@ -188,7 +202,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     private Task<ApiAnswer[]> PublishAsync(int count) => Task.WhenAll(Enumerable.Range(0, count).Select(_ =>
     {
         _messages.Add(workload.Ledger.Issue(publisher.Name, Account, $"kept.{name}.{_messages.Count % 3}", _size));
-        return publisher.PublishAsync(_messages[^1]);
+        return publisher.PublishAsync(_messages[^1], headers: null, [ApiAnswer.StreamNotFound, .. _limit is null ? (int[])[] : [ApiAnswer.StreamFull]]);
     }));
 
     private enum Rival

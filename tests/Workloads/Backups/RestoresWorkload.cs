@@ -48,7 +48,11 @@ public sealed class RestoresWorkload(World world) : Workload(world)
         JetStreamClient Client(string role) => ConnectJetStream(_site, _account.Owner, role);
     }
 
-    public override Task SettleAsync() => AuditAsync(_site, backup: null);
+    public override async Task SettleAsync()
+    {
+        await Task.WhenAll(_streams.Select(static stream => stream.SettleAsync()));
+        await AuditAsync(_site, backup: null);
+    }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) => backup.Original == _site ? AuditAsync(backup.Copy, backup) : Task.CompletedTask;
 

@@ -10,6 +10,9 @@ namespace Bayou.Workloads.Backups;
 /// <param name="past">The stream's name and past, which several operators may share.</param>
 public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient client, StreamPast past)
 {
+    /// <summary>Longer than a request may wait for the cluster.</summary>
+    private const double DoubtSeconds = 20;
+
     private int _files;
     private string? _complaint;
 
@@ -51,9 +54,21 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
             throw new StuckException("request: STREAM.DELETE is never served", $"{client.Name} deletes {past.Stream}, and last gets {answer}");
         }
 
-        deletion.EndedAt = isInDoubt ? TimeSpan.MaxValue : World.Now;
+        (deletion.EndedAt, deletion.IsInDoubt) = (World.Now, isInDoubt);
         workload.Tell($"has deleted {past.Stream}{(isInDoubt ? ", with a request in doubt" : "")}: {answer}");
         return answer.IsSuccess;
+    }
+
+    /// <summary>Waits out the deletions in doubt, after the faults. If the stream is there then, none of them has hit it.</summary>
+    public async Task EndDoubtsAsync()
+    {
+        if (past.FindDoubtful() is [_, ..] doubtful)
+        {
+            await World.WaitAsync(DoubtSeconds);
+            var isThere = (await client.InsistAsync($"STREAM.INFO.{past.Stream}")).IsSuccess;
+            workload.Ledger.Count($"deletions in doubt: stream {(isThere ? "is there" : "is gone")} afterwards");
+            doubtful.ForEach(deletion => (deletion.EndedAt, deletion.IsInDoubt) = (isThere ? deletion.EndedAt : World.Now, false));
+        }
     }
 
     /// <summary>Tries once, and returns whether the stream is restored.</summary>
@@ -87,6 +102,7 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         var isRestored = await World.EventuallyAsync(async () =>
         {
             await DeleteAsync();
+            await (World.IsStorming ? Task.CompletedTask : EndDoubtsAsync());
             return await RestoreAsync(backup, random);
         });
         if (!isRestored)

@@ -24,6 +24,8 @@ public sealed class StreamPast(World world, string stream)
     public bool Owes(Message message, TimeSpan begun, TimeSpan ended) =>
         (message.AcknowledgedAt <= begun && message.SentAt >= SafeFrom(ended)) || message.AcknowledgedAt <= StandingRestore(begun, ended)?.Backup.BegunAt;
 
+    internal List<Deletion> FindDoubtful() => _deletions.FindAll(static deletion => deletion.IsInDoubt);
+
     internal Deletion BeginDeletion()
     {
         _deletions.Add(new Deletion(world.Now));
@@ -37,7 +39,7 @@ public sealed class StreamPast(World world, string stream)
     }
 
     private TimeSpan SafeFrom(TimeSpan ended) =>
-        _deletions.Where(deletion => deletion.BegunAt <= ended).Select(static deletion => deletion.EndedAt).DefaultIfEmpty().Max();
+        _deletions.Where(one => one.BegunAt <= ended).Select(static one => one.IsInDoubt ? TimeSpan.MaxValue : one.EndedAt).DefaultIfEmpty().Max();
 
     public sealed record Restore(StreamBackup Backup, TimeSpan BegunAt)
     {
@@ -49,7 +51,9 @@ public sealed class StreamPast(World world, string stream)
 
     internal sealed record Deletion(TimeSpan BegunAt)
     {
-        /// <summary>Never, if a request had no final answer: that one may be carried out at any later time.</summary>
         public TimeSpan EndedAt { get; set; } = TimeSpan.MaxValue;
+
+        /// <summary>Whether a request had no final answer, and may still be carried out.</summary>
+        public bool IsInDoubt { get; set; }
     }
 }

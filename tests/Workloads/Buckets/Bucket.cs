@@ -13,7 +13,6 @@ internal sealed class Bucket(World world, Account account, string name, int hist
     public const string Operation = "KV-Operation";
     public const string Purge = "PURGE";
 
-    private const int WrongLastSequence = 10071;
     private const int NotFound = 404;
 
     private readonly OrderedDictionary<string, BucketKey> _keys = [];
@@ -50,8 +49,8 @@ internal sealed class Bucket(World world, Account account, string name, int hist
         headers.AddRange(operation == Purge ? [("Nats-Rollup", "sub")] : []);
         headers.AddRange(expected is null ? [] : [("Nats-Expected-Last-Subject-Sequence", $"{expected}")]);
         key.Writes.Add(write);
-        var answer = await client.PublishOnceAsync(write.Message, headers);
-        if (answer.Error == WrongLastSequence)
+        var answer = await client.PublishOnceAsync(write.Message, headers, expected is null ? [] : [ApiAnswer.WrongLastSequence, ApiAnswer.LastSequenceInFlux]);
+        if (answer.Error == ApiAnswer.WrongLastSequence)
         {
             write.Message.Refuse($"{answer}");
         }

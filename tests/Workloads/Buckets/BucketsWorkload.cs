@@ -51,6 +51,12 @@ public sealed class BucketsWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync("bucket", async () =>
+        {
+            var key = HotKey(Random);
+            await _bucket.WriteAsync(_loader, key, _valueBytes);
+            return key.Writes[^1].Message;
+        });
         var now = World.Now;
         await _bucket.AuditAsync(_keeper.Client, "bucket", now, now);
         _bucket.CheckUpdates();
@@ -179,10 +185,7 @@ public sealed class BucketsWorkload(World world) : Workload(world)
         }
 
         await _keeper.ReplaceAsync(backup, random);
-        if (_past.StandingRestore(World.Now, World.Now) is not null)
-        {
-            await _bucket.AuditAsync(_keeper.Client, $"bucket from its {backup.Kind}", backup.BegunAt, backup.EndedAt);
-        }
+        await _bucket.AuditAsync(_keeper.Client, $"bucket from its {backup.Kind}", backup.BegunAt, backup.EndedAt);
     }
 
     private async Task AuditCopyAsync(Site copy, TimeSpan begun, TimeSpan ended)

@@ -48,15 +48,17 @@ public sealed class ObjectsWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync("object store", async () =>
+        {
+            await PutAsync(_keeper.Client, "$O.files.M.last", chunks: 1);
+            return _versions[^1].Entry ?? _versions[^1].Chunks[0];
+        });
         var now = World.Now;
         await AuditAsync(_keeper.Client, "object store", now, now);
         foreach (var backup in _backups.Where(backup => Step($"restores {backup} in place of {Stream}")))
         {
             await _keeper.ReplaceAsync(backup, Random);
-            if (_past.StandingRestore(World.Now, World.Now) is not null)
-            {
-                await AuditAsync(_keeper.Client, $"object store from its {backup.Kind}", backup.BegunAt, backup.EndedAt);
-            }
+            await AuditAsync(_keeper.Client, $"object store from its {backup.Kind}", backup.BegunAt, backup.EndedAt);
         }
     }
 

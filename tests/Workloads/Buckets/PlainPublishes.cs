@@ -8,7 +8,7 @@ namespace Bayou.Workloads.Buckets;
 internal static class PlainPublishes
 {
     /// <summary>Sends a message once, and notes its ack. Without one it is in doubt.</summary>
-    public static async Task<ApiAnswer> PublishOnceAsync(this NatsClient client, Message message, Headers? headers = null)
+    public static async Task<ApiAnswer> PublishOnceAsync(this NatsClient client, Message message, Headers? headers = null, params int[] expectedRefusals)
     {
         var answer = new ApiAnswer(await client.RequestAsync(message.Subject, message.Payload, headers));
         if (answer.IsSuccess)
@@ -20,6 +20,7 @@ internal static class PlainPublishes
             message.Note(client.Name, $"gets {answer}");
         }
 
+        client.World.Ledger.CheckRefusal(message, answer, expectedRefusals);
         return answer;
     }
 }

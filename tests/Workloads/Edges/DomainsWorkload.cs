@@ -37,6 +37,8 @@ public sealed class DomainsWorkload(World world) : Workload(world)
 
     public override Task SettleAsync() => Task.WhenAll(_members.Select(async member =>
     {
+        var publisher = ConnectJetStream(member.Site, _account.Owner, "publisher");
+        await this.RequireWriteAsync(member.Done.Kind, () => PublishOneAsync(member, publisher));
         await member.Done.DrainAsync();
         foreach (var asker in World.Sites.Where(static site => site.Role != SiteRole.Copy).ToList().Select(site => Reach(site, member, "auditor")))
         {
@@ -87,13 +89,20 @@ public sealed class DomainsWorkload(World world) : Workload(world)
         var publisher = ConnectJetStream(DrawSiteFor(member), _account.Owner, "publisher");
         while (await PauseAsync(0.8))
         {
-            var message = Ledger.Issue(publisher.Name, _account, member.Subject, Random.Size(1, 500));
-            member.Done.Expect(message);
-            if (await publisher.PublishAsync(message) is { IsSuccess: true } ack && (string?)ack["domain"] != member.Site.Domain)
-            {
-                Ledger.Report("domain: an ack names another one", $"{member.Done.Name}: {ack}", message);
-            }
+            await PublishOneAsync(member, publisher);
         }
+    }
+
+    private async Task<Message> PublishOneAsync(Member member, JetStreamClient publisher)
+    {
+        var message = Ledger.Issue(publisher.Name, _account, member.Subject, Random.Size(1, 500));
+        member.Done.Expect(message);
+        if (await publisher.PublishAsync(message) is { IsSuccess: true } ack && (string?)ack["domain"] != member.Site.Domain)
+        {
+            Ledger.Report("domain: an ack names another one", $"{member.Done.Name}: {ack}", message);
+        }
+
+        return message;
     }
 
     /// <summary>A job has arrived only when it is done: the worker fails at some, and they must come again.</summary>

@@ -63,7 +63,9 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
         }
     }
 
-    public Task PublishAsync()
+    public Task RequireWriteAsync() => workload.RequireWriteAsync(_stored.Kind, PublishAsync);
+
+    public async Task<Message> PublishAsync()
     {
         var message = workload.Ledger.Issue(_client.Name, account, $"{subject}.{workload.Random.Next(3)}", workload.Random.Size(1, 3000));
         _stored.Expect(message);
@@ -76,7 +78,8 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
             }
         }
 
-        return _client.PublishAsync(message);
+        await _client.PublishAsync(message);
+        return message;
     }
 
     /// <summary>Checks that it has all messages, or none if copying removes them.</summary>

@@ -75,6 +75,7 @@ public sealed class RegionsWorkload(World world) : Workload(world)
             throw new StuckException("stream of a region: never has one home and no move", string.Join("; ", views));
         }
 
+        await Task.WhenAll(askers.Select(asker => this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(asker))));
         await _read.DrainAsync();
         if (Keeps)
         {
@@ -127,12 +128,18 @@ public sealed class RegionsWorkload(World world) : Workload(world)
         var publisher = ConnectJetStream(Random.Pick(World.Sites.FindAll(static site => site.Role != SiteRole.Copy)), _account.Owner, "publisher");
         while (await PauseAsync(0.4))
         {
-            var message = Ledger.Issue(publisher.Name, _account, $"parcels.{Random.Next(4)}", Random.Size(1, 3000));
-            _stored.Expect(message);
-            _read.Expect(message);
-            _copy?.Destination.Expect(message);
-            await publisher.PublishAsync(message);
+            await PublishOneAsync(publisher);
         }
+    }
+
+    private async Task<Message> PublishOneAsync(JetStreamClient publisher)
+    {
+        var message = Ledger.Issue(publisher.Name, _account, $"parcels.{Random.Next(4)}", Random.Size(1, 3000));
+        _stored.Expect(message);
+        _read.Expect(message);
+        _copy?.Destination.Expect(message);
+        await publisher.PublishAsync(message);
+        return message;
     }
 
     /// <summary>Leaves some messages without an ack, so that a move has pending ones to take along.</summary>

@@ -58,7 +58,7 @@ public sealed class ShopsWorkload(World world) : Workload(world)
             await _centre.Owner.RequireAsync($"STREAM.UPDATE.{AllSales}", DescribeCentre());
         }
 
-        await Task.WhenAll(Origins.Select(static origin => origin.PublishAsync()));
+        await Task.WhenAll(Origins.Select(static origin => origin.RequireWriteAsync()));
         await Task.WhenAll([.. _copies.Select(static copy => copy.AwaitOwedAsync()), .. Origins.Select(origin => origin.SettleAsync(CircumstanceOf(origin)))]);
         foreach (var copy in _copies)
         {

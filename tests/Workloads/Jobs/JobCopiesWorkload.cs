@@ -65,7 +65,11 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll([OperateAsync(), .. _queues.Select(PublishAsync)]);
 
-    public override async Task SettleAsync() => _stored = await CollectAsync(_site, _owner, _copied);
+    public override async Task SettleAsync()
+    {
+        await Task.WhenAll(_queues.Select(queue => this.RequireWriteAsync("queue with a copy", () => PublishOneAsync(_owner, queue))));
+        _stored = await CollectAsync(_site, _owner, _copied);
+    }
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
@@ -87,10 +91,16 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
         var publisher = ConnectJetStream(_site, _account.Owner, "publisher");
         while (await PauseAsync(0.2))
         {
-            var message = Ledger.Issue(publisher.Name, _account, $"{queue}.{Random.Next(4)}", Random.Size(1, 3000));
-            _copied.Expect(message);
-            await publisher.PublishAsync(message);
+            await PublishOneAsync(publisher, queue);
         }
+    }
+
+    private async Task<Message> PublishOneAsync(JetStreamClient publisher, string queue)
+    {
+        var message = Ledger.Issue(publisher.Name, _account, $"{queue}.{Random.Next(4)}", Random.Size(1, 3000));
+        _copied.Expect(message);
+        await publisher.PublishAsync(message);
+        return message;
     }
 
     private async Task OperateAsync()

@@ -62,6 +62,8 @@ internal sealed class JobQueue
 
     public bool RemovesAcknowledged => (string?)Config["retention"] != "limits";
 
+    public bool MayBeFull => Config["discard"] is not null;
+
     public bool DropsOldJobs => MostKept is not null;
 
     /// <summary>Whether the operator has sent anything again, which may have added messages.</summary>
@@ -80,7 +82,7 @@ internal sealed class JobQueue
     /// <summary>The consumers of which one has to do a job: all those of a work queue, and elsewhere each by itself.</summary>
     public List<Crew> TeamOf(Crew crew) => IsWorkQueue ? Crews : [crew];
 
-    public async Task PublishAsync(JetStreamClient publisher, WatchedStream view, Random random, Temper temper, bool isTiny)
+    public async Task<Message> PublishAsync(JetStreamClient publisher, WatchedStream view, Random random, Temper temper, bool isTiny)
     {
         var (lane, key) = (random.Pick(Lanes), random.Next(_keys));
         var size = isTiny ? 0 : random.Chance(_largeShare) ? random.Size(5000, 40_000) : random.Size(1, 300);
@@ -95,10 +97,12 @@ internal sealed class JobQueue
 
         _jobs[job.Message] = job;
         Crews.ForEach(crew => crew.Invite(job));
-        if (await publisher.PublishAsync(job.Message, headers) is { IsSuccess: true } answer)
+        if (await publisher.PublishAsync(job.Message, headers, MayBeFull ? [ApiAnswer.StreamFull] : []) is { IsSuccess: true } answer)
         {
             job.Sequence = (long)answer["seq"]!;
             view.Note(new StoredMessage(job.Sequence, job.Message.Subject, headers, job.Message.Payload));
         }
+
+        return job.Message;
     }
 }

@@ -59,6 +59,11 @@ public sealed class JobsWorkload(World world) : Workload(world)
     public override async Task SettleAsync()
     {
         _workers.Hurry();
+        if (!_queue.MayBeFull)
+        {
+            await this.RequireWriteAsync("stream of jobs", () => _queue.PublishAsync(_publisher, _jobs, Random, Temper.Good, isTiny: true));
+        }
+
         if (!await AuditAsync() || _box.IsMissing || _isFlooded || !Random.Chance(0.6) || !Step("repairs the workers, and makes room for all letters"))
         {
             return;

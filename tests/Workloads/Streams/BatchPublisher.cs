@@ -13,6 +13,11 @@ internal sealed class BatchPublisher(Workload workload, Publications publication
     private const int End = 3;
     private const int Ping = 4;
 
+    /// <summary>Also the error for a batch whose beginning went over another connection, or to another leader.</summary>
+    private const int Incomplete = 10176;
+
+    private static readonly int[] RefusalsOfFlaws = [10060, 10166, ApiAnswer.WrongLastSequence, ApiAnswer.LastSequenceInFlux];
+
     private Random Random => workload.Random;
 
     private NatsClient Nats => client.Nats;
@@ -47,7 +52,7 @@ internal sealed class BatchPublisher(Workload workload, Publications publication
         }
 
         workload.Ledger.Count(answer.IsSuccess ? "atomic batches: stored" : "atomic batches: others");
-        publications.Note(batch, answer);
+        publications.Note(batch, answer, flawed >= 0 ? [Incomplete, .. RefusalsOfFlaws] : [Incomplete]);
         if (flawed >= 0 || isAbandoned)
         {
             batch.ForEach(static message => message.Refuse("its batch has a flaw, or no commit"));

@@ -41,6 +41,7 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(_stream.Owner));
         await _stream.RestAsync();
         var stored = await _stream.Owner.ReadAsync(Stream);
         stored.ForEach(one => _stored.Receive(one.Payload, $"stored at sequence {one.Sequence}"));
@@ -101,17 +102,23 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
         var client = _stream.Connect("publisher");
         while (await PauseAsync(0.35))
         {
-            var message = Ledger.Issue(client.Name, _stream.Account, $"feed.{Random.Pick("a", "b")}.{Random.Size(1, 5)}", Random.Size(1, 1200));
-            _messages.Add(message);
-            _stored.Expect(message);
-            _consumers.Keys.ToList().ForEach(consumer => consumer.Invite(message));
-            if (SubjectFilter.Covers("feed.b.*", message.Subject))
-            {
-                _ordered.Expect(message);
-            }
-
-            await client.PublishAsync(message);
+            await PublishOneAsync(client);
         }
+    }
+
+    private async Task<Message> PublishOneAsync(JetStreamClient client)
+    {
+        var message = Ledger.Issue(client.Name, _stream.Account, $"feed.{Random.Pick("a", "b")}.{Random.Size(1, 5)}", Random.Size(1, 1200));
+        _messages.Add(message);
+        _stored.Expect(message);
+        _consumers.Keys.ToList().ForEach(consumer => consumer.Invite(message));
+        if (SubjectFilter.Covers("feed.b.*", message.Subject))
+        {
+            _ordered.Expect(message);
+        }
+
+        await client.PublishAsync(message);
+        return message;
     }
 
     private async Task SteerAsync()

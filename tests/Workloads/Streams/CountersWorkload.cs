@@ -41,7 +41,15 @@ public sealed class CountersWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 4)).Select(_ => CountAsync()));
 
-    public override Task SettleAsync() => Task.WhenAll(_counters.Select(counter => JudgeAsync(counter.Stream, counter.Stream.Owner, counter.Counted)));
+    public override async Task SettleAsync()
+    {
+        foreach (var (stream, counted) in _counters)
+        {
+            await this.RequireWriteAsync(counted.Kind, () => IncrementAsync(stream.Owner, stream, counted));
+        }
+
+        await Task.WhenAll(_counters.Select(counter => JudgeAsync(counter.Stream, counter.Stream.Owner, counter.Counted)));
+    }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) => _counters[0].Stream.InBackupAsync(
         backup, auditor => Task.WhenAll(_counters.Select(counter => JudgeAsync(counter.Stream, auditor, counter.Counted.InBackup(backup)))));
@@ -55,33 +63,43 @@ public sealed class CountersWorkload(World world) : Workload(world)
         var client = _counters[0].Stream.Connect("counter");
         while (await PauseAsync(0.4))
         {
-            var ((stream, counted), key) = (Random.Pick(_counters), Random.Pick(Keys));
-            var message = Ledger.Issue(client.Name, stream.Account, $"{stream.Root}.{key}");
-            var amount = BigInteger.Pow(10, _increments.Count) * (key == Keys[^1] ? -1 : 1);
-            Headers headers = [(JetStreamClient.MessageId, message.Name), ("Nats-Incr", amount.ToString(CultureInfo.InvariantCulture))];
-            var before = _increments.FindAll(other => other.Subject == message.Subject && other.AcknowledgedAt is not null);
-            _increments.Add(message);
-            counted.Expect(message);
-            _counters[^1].Counted.Expect(message);
-            if (Random.Chance(0.04))
-            {
-                message.Refuse("an increment has no payload");
-                await client.Nats.RequestAsync(message.Subject, message.Payload, headers);
-                continue;
-            }
+            var (stream, counted) = Random.Pick(_counters);
+            await IncrementAsync(client, stream, counted);
+        }
+    }
 
-            for (var tries = 0; tries < 3 && (message.AcknowledgedAt is null || Random.Chance(0.1)); tries++)
+    private async Task<Message> IncrementAsync(JetStreamClient client, DrawnStream stream, Destination counted)
+    {
+        var key = Random.Pick(Keys);
+        var message = Ledger.Issue(client.Name, stream.Account, $"{stream.Root}.{key}");
+        var amount = BigInteger.Pow(10, _increments.Count) * (key == Keys[^1] ? -1 : 1);
+        Headers headers = [(JetStreamClient.MessageId, message.Name), ("Nats-Incr", amount.ToString(CultureInfo.InvariantCulture))];
+        var before = _increments.FindAll(other => other.Subject == message.Subject && other.AcknowledgedAt is not null);
+        _increments.Add(message);
+        counted.Expect(message);
+        _counters[^1].Counted.Expect(message);
+        if (Random.Chance(0.04))
+        {
+            message.Refuse("an increment has no payload");
+            await client.Nats.RequestAsync(message.Subject, message.Payload, headers);
+            return message;
+        }
+
+        for (var tries = 0; tries < 3 && (message.AcknowledgedAt is null || Random.Chance(0.1)); tries++)
+        {
+            var answer = new ApiAnswer(await client.Nats.RequestAsync(message.Subject, [], headers));
+            Ledger.CheckRefusal(message, answer);
+            if (answer.IsSuccess)
             {
-                if (new ApiAnswer(await client.Nats.RequestAsync(message.Subject, [], headers)) is { IsSuccess: true } answer)
+                message.Acknowledge($"{answer}");
+                if (answer["duplicate"] is null && before.Append(message).Except(Split((string?)answer["val"] ?? "")).Any())
                 {
-                    message.Acknowledge($"{answer}");
-                    if (answer["duplicate"] is null && before.Append(message).Except(Split((string?)answer["val"] ?? "")).Any())
-                    {
-                        counted.Report("acknowledges with a total that lacks an increment", message);
-                    }
+                    counted.Report("acknowledges with a total that lacks an increment", message);
                 }
             }
         }
+
+        return message;
     }
 
     private async Task JudgeAsync(DrawnStream stream, JetStreamClient client, Destination counted)

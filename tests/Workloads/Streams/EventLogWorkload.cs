@@ -52,7 +52,12 @@ public class EventLogWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()));
 
-    public override Task SettleAsync() => ConnectJetStream(Site, Login, "auditor").ReadIntoAsync(Stream, _stored);
+    public override async Task SettleAsync()
+    {
+        var auditor = ConnectJetStream(Site, Login, "auditor");
+        await this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(auditor));
+        await auditor.ReadIntoAsync(Stream, _stored);
+    }
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
@@ -76,11 +81,17 @@ public class EventLogWorkload(World world) : Workload(world)
         var publisher = ConnectJetStream(Site, Login, "publisher");
         while (await PauseAsync(0.3))
         {
-            var message = Ledger.Issue(publisher.Name, Account, $"{Topic}.{Random.Next(5)}", Random.Size(1, 2000));
-            _stored.Expect(message);
-            _read.Expect(message);
-            await publisher.PublishAsync(message);
+            await PublishOneAsync(publisher);
         }
+    }
+
+    private async Task<Message> PublishOneAsync(JetStreamClient publisher)
+    {
+        var message = Ledger.Issue(publisher.Name, Account, $"{Topic}.{Random.Next(5)}", Random.Size(1, 2000));
+        _stored.Expect(message);
+        _read.Expect(message);
+        await publisher.PublishAsync(message);
+        return message;
     }
 
     private async Task ReadAsync(JetStreamClient reader, Destination read, CancellationToken end)

@@ -13,6 +13,8 @@ public sealed class LimitsWorkload(World world) : Workload(world)
 {
     private const string Stream = "LIMITED";
     private const string All = "limited.>";
+    private const int TooLarge = 10054;
+    private const int Sealed = 10109;
 
     private readonly RemovalHistory _history = new();
     private DrawnStream _stream = null!;
@@ -27,6 +29,8 @@ public sealed class LimitsWorkload(World world) : Workload(world)
     public override bool Fits => DrawnStream.Fits(World);
 
     public override double Share => 0.18;
+
+    private bool MayRefuseAll => _maySeal || _history.Updates.Exists(static limits => limits.DiscardsNew);
 
     public override async Task SetUpAsync()
     {
@@ -51,6 +55,7 @@ public sealed class LimitsWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await (MayRefuseAll ? Task.CompletedTask : this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(_stream.Owner)));
         await _stream.RestAsync();
         await JudgeAsync(_stream.Owner, _stored, backup: null);
         var info = new ApiAnswer(Message: null);
@@ -109,33 +114,41 @@ public sealed class LimitsWorkload(World world) : Workload(world)
         var client = _stream.Connect("publisher");
         while (await PauseAsync(0.25))
         {
-            var message = Ledger.Issue(client.Name, _stream.Account, $"limited.{Random.Pick("a", "a", "b")}.{Random.Size(1, 8)}", Random.Size(1, 2000));
-            var entry = new Entry(
-                message,
-                !_hasTtls || Random.Chance(0.6) ? null : Random.Chance(0.2) ? TimeSpan.MaxValue : TimeSpan.FromSeconds(Random.Size(1, 20) * World.Slowness),
-                Random.Chance(_rollups) ? Random.Pick("sub", "sub", "all") : null,
-                !_needsInterest || SubjectFilter.Covers("limited.a.*", message.Subject));
-            Headers headers = Random.Chance(0.3) ? [(JetStreamClient.MessageId, message.Name)] : [];
-            headers.AddRange(entry.Ttl is { } ttl ? [("Nats-TTL", ttl == TimeSpan.MaxValue ? "never" : $"{(int)ttl.TotalSeconds}s")] : []);
-            headers.AddRange(entry.Rollup is { } rollup ? [("Nats-Rollup", rollup)] : []);
-            _history.Entries.Add(entry);
-            _stored.Allow(message);
-            var answer = new ApiAnswer(await client.Nats.RequestAsync(message.Subject, message.Payload, headers));
-            if (answer.IsSuccess)
+            await PublishOneAsync(client);
+        }
+    }
+
+    private async Task<Message> PublishOneAsync(JetStreamClient client)
+    {
+        var message = Ledger.Issue(client.Name, _stream.Account, $"limited.{Random.Pick("a", "a", "b")}.{Random.Size(1, 8)}", Random.Size(1, 2000));
+        var entry = new Entry(
+            message,
+            !_hasTtls || Random.Chance(0.6) ? null : Random.Chance(0.2) ? TimeSpan.MaxValue : TimeSpan.FromSeconds(Random.Size(1, 20) * World.Slowness),
+            Random.Chance(_rollups) ? Random.Pick("sub", "sub", "all") : null,
+            !_needsInterest || SubjectFilter.Covers("limited.a.*", message.Subject));
+        Headers headers = Random.Chance(0.3) ? [(JetStreamClient.MessageId, message.Name)] : [];
+        headers.AddRange(entry.Ttl is { } ttl ? [("Nats-TTL", ttl == TimeSpan.MaxValue ? "never" : $"{(int)ttl.TotalSeconds}s")] : []);
+        headers.AddRange(entry.Rollup is { } rollup ? [("Nats-Rollup", rollup)] : []);
+        _history.Entries.Add(entry);
+        _stored.Allow(message);
+        var answer = new ApiAnswer(await client.Nats.RequestAsync(message.Subject, message.Payload, headers));
+        if (answer.IsSuccess)
+        {
+            message.Acknowledge($"{answer} for {headers}");
+            entry.Sequence = (long)answer["seq"]!;
+            if (message.SentAt > _sealedAt)
             {
-                message.Acknowledge($"{answer} for {headers}");
-                entry.Sequence = (long)answer["seq"]!;
-                if (message.SentAt > _sealedAt)
-                {
-                    _stored.Report("takes a message though it is sealed", message);
-                }
-            }
-            else if (!answer.IsPassing)
-            {
-                Ledger.Count("limits: publishes refused");
-                message.Refuse($"{answer}");
+                _stored.Report("takes a message though it is sealed", message);
             }
         }
+        else if (!answer.IsPassing)
+        {
+            Ledger.Count("limits: publishes refused");
+            message.Refuse($"{answer}");
+            Ledger.CheckRefusal(message, answer, MayRefuseAll ? [TooLarge, Sealed, ApiAnswer.StreamFull] : [TooLarge]);
+        }
+
+        return message;
     }
 
     private async Task ChangeAsync()

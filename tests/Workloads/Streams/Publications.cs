@@ -62,8 +62,9 @@ internal sealed class Publications(Workload workload, DrawnStream stream, bool n
     }
 
     /// <summary>Notes the only answer to messages that were sent once, and are stored together or not at all.</summary>
-    public void Note(IReadOnlyList<Message> messages, ApiAnswer answer)
+    public void Note(IReadOnlyList<Message> messages, ApiAnswer answer, params int[] expectedRefusals)
     {
+        workload.Ledger.CheckRefusal(messages[0], answer, expectedRefusals);
         foreach (var (place, message) in messages.Index())
         {
             if (answer.IsSuccess)

@@ -9,6 +9,8 @@ namespace Bayou.Workloads.Streams;
 /// <summary>All ways to publish, into a stream that removes nothing. It may transform, republish, name senders, do without the sync, and have copies.</summary>
 public sealed class PublishingWorkload(World world) : Workload(world)
 {
+    private const int WrongLastId = 10070;
+
     private readonly List<LocalCopy> _copies = [];
     private readonly List<(Message Message, long Sequence)> _republished = [];
     private DrawnStream _stream = null!;
@@ -57,6 +59,7 @@ public sealed class PublishingWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync(_publications.Stored.Kind, PublishPlainAsync);
         await _stream.RestAsync();
         var stored = await _stream.AuditAsync(_stream.Owner);
         ExcuseUnsynced(stored);
@@ -111,6 +114,13 @@ public sealed class PublishingWorkload(World world) : Workload(world)
         }
     }
 
+    private async Task<Message> PublishPlainAsync()
+    {
+        var message = _publications.Issue(_stream.Owner);
+        _publications.Note([message], new ApiAnswer(await _stream.Owner.Nats.RequestAsync(message.Subject, message.Payload)));
+        return message;
+    }
+
     /// <summary>Publishes on the condition that the newest message is the one that it has read, while others publish too.</summary>
     private async Task ExpectAsync(JetStreamClient client)
     {
@@ -126,7 +136,8 @@ public sealed class PublishingWorkload(World world) : Workload(world)
             [("Nats-Expected-Last-Subject-Sequence", sequence), ("Nats-Expected-Last-Subject-Sequence-Subject", filter)],
             [("Nats-Expected-Last-Msg-Id", newest?.Headers[JetStreamClient.MessageId] ?? "none")],
             [("Nats-Expected-Stream", "PUBS")]);
-        var answer = await client.PublishAsync(message, [.. _publications.DrawHeaders(message, needsId: true), .. condition]);
+        Headers headers = [.. _publications.DrawHeaders(message, needsId: true), .. condition];
+        var answer = await client.PublishAsync(message, headers, WrongLastId, ApiAnswer.WrongLastSequence, ApiAnswer.LastSequenceInFlux);
         Ledger.Count(answer.IsSuccess ? "expectations: met" : "expectations: others");
         if (answer.IsSuccess)
         {

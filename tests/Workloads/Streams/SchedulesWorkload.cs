@@ -34,6 +34,12 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
+        await this.RequireWriteAsync("stream with schedules", async () =>
+        {
+            var message = Ledger.Issue(_stream.Owner.Name, _stream.Account, "plans.last");
+            await _stream.Owner.PublishAsync(message);
+            return message;
+        });
         await JudgeAsync(_stream.Owner, _fired, backup: null);
         await _stream.Owner.RequireAsync($"STREAM.PURGE.{Stream}", new JsonObject { ["filter"] = "plans.plan.*" });
     }

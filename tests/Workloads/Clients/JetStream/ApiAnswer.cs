@@ -11,6 +11,11 @@ public sealed record ApiAnswer(NatsMessage? Message)
     public const int ConsumerNotFound = 10014;
     public const int MessageNotFound = 10037;
     public const int StreamNotFound = 10059;
+    public const int WrongLastSequence = 10071;
+    public const int StreamFull = 10077;
+
+    /// <summary>A wrong last sequence, while another message that expects one is under way.</summary>
+    public const int LastSequenceInFlux = 10164;
 
     /// <summary>Its JSON; empty without an answer, and for a status.</summary>
     public JsonObject Body { get; } = Message is { Status: 0, Payload: [(byte)'{', ..] } ? JsonNode.Parse(Message.Payload)!.AsObject() : [];

@@ -1,0 +1,29 @@
+using Bayou.Workloads.Ledgers;
+
+namespace Bayou.Workloads.Clients.JetStream;
+
+/// <summary>Checks that streams take messages. The ledger owes only what is acknowledged, so by itself it would pass a stream that refuses all.</summary>
+internal static class Writes
+{
+    /// <summary>Publishes new messages until one is acknowledged, as must happen after the faults.</summary>
+    /// <param name="workload">The publisher.</param>
+    /// <param name="kind">Beginning of the symptom.</param>
+    /// <param name="publish">Publishes a message, and notes its outcome in the ledger.</param>
+    public static async Task RequireWriteAsync(this Workload workload, string kind, Func<Task<Message>> publish)
+    {
+        Message? last = null;
+        if (!await workload.World.EventuallyAsync(async () => (last = await publish()).AcknowledgedAt is not null))
+        {
+            workload.Ledger.Report($"{kind}: takes no message after the faults", $"{last} of {workload.Name}", last);
+        }
+    }
+
+    /// <summary>Reports a final refusal whose code is none of those that the message or the stream's settings give a reason for.</summary>
+    public static void CheckRefusal(this Ledger ledger, Message message, ApiAnswer answer, params int[] expected)
+    {
+        if (!answer.IsSuccess && !answer.IsPassing && !expected.Contains(answer.Error))
+        {
+            ledger.Report($"publish: is refused without a reason, with {answer.Error}", $"{message} gets {answer}", message);
+        }
+    }
+}
