@@ -24,6 +24,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
     private readonly List<Import> _imports = [];
     private ExportedSites _sites = null!;
     private Destination _stored = null!;
+    private Ways _ways = null!;
 
     /// <summary>Whether all processes are known to have the imports as they are now.</summary>
     private bool _isSettled;
@@ -75,7 +76,11 @@ public sealed class SharingWorkload(World world) : Workload(world)
         });
     }
 
-    public override Task RunAsync() => Task.WhenAll(TalkAsync(), OperateAsync());
+    public override Task RunAsync()
+    {
+        _ways = new Ways(this, _sites.All);
+        return Task.WhenAll(TalkAsync(), OperateAsync());
+    }
 
     public override async Task SettleAsync()
     {
@@ -91,7 +96,13 @@ public sealed class SharingWorkload(World world) : Workload(world)
             await ProbeAsync(member, $"share.{topic}.{Random.Next(3)}");
         }
 
-        await ConnectJetStream(_sites.Home, _sites.Importer.Owner, "auditor").ReadIntoAsync(Stream, _stored);
+        var auditor = ConnectJetStream(_sites.Home, _sites.Importer.Owner, "auditor");
+        foreach (var import in _imports.Where(static import => import is { IsOn: true, IsStored: true }))
+        {
+            await ProbeStreamAsync(auditor, import);
+        }
+
+        await auditor.ReadIntoAsync(Stream, _stored);
     }
 
     private void Listen(Member member, string pattern, string? queue)
@@ -117,7 +128,8 @@ public sealed class SharingWorkload(World world) : Workload(world)
             var import = Random.Pick(_imports);
             if (Step($"{(import.IsOn ? "removes" : "puts back")} the import of {import.Subject}, and reloads"))
             {
-                import.IsOn = !import.IsOn;
+                (import.IsOn, import.WasRemoved) = (!import.IsOn, true);
+                _ways.Stir();
                 _sites.RemoveImport(import.Kind, import.Subject);
                 if (import.IsOn)
                 {
@@ -146,10 +158,38 @@ public sealed class SharingWorkload(World world) : Workload(world)
         if (places.Exists(static place => SubjectFilter.Covers("taken.>", place.Subject)))
         {
             _stored.Allow(message);
+            _ways.IfQuiet(message, () => OweToStream(member, message));
         }
 
         member.Client.Publish(subject, message.Payload);
         return (message, hearers);
+    }
+
+    /// <summary>A server that was held at a reload may still lack an import that was put back.</summary>
+    private void OweToStream(Member member, Message message)
+    {
+        if (Ways.WasThere(member.Client, message) && !_imports.Exists(import => import.WasRemoved && SubjectFilter.Covers(import.Subject, message.Subject)))
+        {
+            Ledger.Count("imports: owed to their stream");
+            message.Acknowledge("none, but the ways are quiet");
+            _stored.Expect(message);
+        }
+    }
+
+    /// <summary>Publishes as a user with all rights, until the stream has stored the message.</summary>
+    private async Task ProbeStreamAsync(JetStreamClient auditor, Import import)
+    {
+        var (member, subject, probe) = (_members.Find(one => one.Login.Account == _sites.Exporter)!, $"share.{import.Topic}.0", (Message?)null);
+        if (!await World.EventuallyAsync(async () =>
+        {
+            probe = Publish(member, subject).Message;
+            await World.WaitAsync(0.5);
+            var newest = await auditor.CallAsync($"STREAM.MSG.GET.{Stream}", new JsonObject { ["last_by_subj"] = import.Rename(subject) });
+            return newest["message"] is { } found && Ledger.Find(StoredMessage.Of(found).Payload) == probe;
+        }))
+        {
+            _stored.Report("gets nothing after the faults", probe!);
+        }
     }
 
     /// <summary>Core messages may be lost while lines come back, so it publishes until each subscription with the right has got one.</summary>
@@ -184,6 +224,11 @@ public sealed class SharingWorkload(World world) : Workload(world)
     private sealed record Import(string Kind, string Topic, int Form)
     {
         public bool IsOn { get; set; } = true;
+
+        public bool WasRemoved { get; set; }
+
+        /// <summary>Whether its messages come under the subjects of the stream.</summary>
+        public bool IsStored => Form > 0;
 
         public string Subject => $"share.{Topic}.*";
 

@@ -6,7 +6,7 @@ namespace Bayou.Workloads.Core;
 
 /// <summary>
 /// Core NATS across all routes, leaves and lines: subscriptions, queue groups, requests and headers. Faults may lose a message, and one that is under way
-/// while the ways change may come twice or late. After the faults each reaches all its subscribers.
+/// while the ways change may come twice or late. While the ways are quiet, and after the faults, each reaches all its subscribers.
 /// </summary>
 public sealed class CoreWorkload(World world) : Workload(world)
 {
@@ -17,15 +17,12 @@ public sealed class CoreWorkload(World world) : Workload(world)
 
     private static readonly string[] Subjects = ["core.news.local", "core.news.world", "core.weather.local", "core.weather", "core.news.world.late"];
     private static readonly string[] Filters = [.. Subjects, "core.>", "core.*", "core.*.local", "core.news.>"];
-    private static readonly string[] SignsOfNewWays = ["connection created", "connection closed", "gateway connection"];
-
-    /// <summary>Servers need so long to agree on the ways after a connection has come or gone.</summary>
-    private static readonly TimeSpan Unrest = TimeSpan.FromSeconds(2);
 
     private readonly List<Audience> _audiences = [];
     private readonly List<NatsClient> _publishers = [];
     private readonly List<NatsClient> _clients = [];
     private List<Site> _sites = [];
+    private Ways? _ways;
     private TimeSpan _changedAt;
     private TimeSpan? _ringSince;
     private int _connections;
@@ -69,7 +66,11 @@ public sealed class CoreWorkload(World world) : Workload(world)
         return Task.CompletedTask;
     }
 
-    public override Task RunAsync() => Task.WhenAll(TalkAsync(), AskAsync(), ShuffleAsync());
+    public override Task RunAsync()
+    {
+        _ways = new Ways(this, _sites);
+        return Task.WhenAll(TalkAsync(), AskAsync(), ShuffleAsync());
+    }
 
     public override async Task SettleAsync()
     {
@@ -133,7 +134,19 @@ public sealed class CoreWorkload(World world) : Workload(world)
         _audiences.FindAll(audience => audience.Wants(message)).ForEach(audience => audience.Destination.Allow(message));
         NoteConnections();
         publisher.Publish(subject, message.Payload, HeadersOf(message));
+        _ways?.IfQuiet(message, () => Owe(publisher, message));
         return message;
+    }
+
+    private void Owe(NatsClient publisher, Message message)
+    {
+        if (Ways.WasThere(publisher, message))
+        {
+            message.Acknowledge("none, but the ways are quiet");
+            var owed = _audiences.FindAll(audience => audience.Wants(message) && audience.Members.TrueForAll(member => Ways.WasThere(member.Client, message)));
+            owed.ForEach(audience => audience.Destination.Expect(message));
+            Ledger.Count("core: arrivals owed", owed.Count);
+        }
     }
 
     private void Receive(Audience audience, NatsClient client, NatsMessage arrived)
@@ -145,7 +158,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
 
         NoteConnections();
         var arrivals = audience.Arrivals[message] = audience.Arrivals.GetValueOrDefault(message) + 1;
-        var (isQuiet, ring) = (message.SentAt > _changedAt + Unrest, IsRing ? ", where the remote of a leaf cluster lists two regions" : "");
+        var (isQuiet, ring) = (message.SentAt > _changedAt + Ways.Unrest, IsRing ? ", where the remote of a leaf cluster lists two regions" : "");
         if (arrivals > MostArrivals)
         {
             World.Abandon($"core message: circles{ring}", $"{message} at {audience.Destination.Name}", _ringSince ?? TimeSpan.Zero, message);
@@ -186,7 +199,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
 
     private void ReadLog(string line)
     {
-        if (Array.Exists(SignsOfNewWays, sign => line.Contains(sign, StringComparison.Ordinal)))
+        if (Ways.TellsOfChange(line))
         {
             _changedAt = World.Now;
             Detach(ProbeAsync());
@@ -202,7 +215,7 @@ public sealed class CoreWorkload(World world) : Workload(world)
         }
 
         _isProbing = true;
-        for (var pause = 0.02; World.Now < _changedAt + Unrest && _publishers.Count > 0; pause = Math.Min(2 * pause, IsRing ? 0.2 : 1))
+        for (var pause = 0.02; World.Now < _changedAt + Ways.Unrest && _publishers.Count > 0; pause = Math.Min(2 * pause, IsRing ? 0.2 : 1))
         {
             await World.WaitAsync(pause);
             Publish(Random.Pick(_publishers), Random.Pick(Subjects));

@@ -260,9 +260,11 @@ internal sealed class Truck
             if (_workload.Step($"disables the remote of {Site} for {outage.TotalSeconds:F2} s"))
             {
                 remote["disabled"] = true;
+                Site.LineTroubles.Begin(World.Now);
                 Site.Reload();
                 await World.WaitAsync(outage, World.StormEnded);
                 remote.Remove("disabled");
+                Site.LineTroubles.End(World.Now);
                 Site.Reload();
             }
         }

@@ -45,6 +45,9 @@ public sealed class NemesisWorkload(World world) : Workload(world)
 
     private static string Length(TimeSpan time) => $"{time.TotalSeconds:F2} s";
 
+    private static List<Troubles> TroublesBetween(IEnumerable<Server> these, IEnumerable<Server> those) =>
+        [.. these.SelectMany(one => those.Select(other => one.Site == other.Site ? one.Site.Troubles : one.Site.LineTroubles)).Distinct()];
+
     private TimeSpan DrawOutage(Random random) => World.Slowness > 1 && random.Chance(0.4)
         ? random.Seconds(LongOutageSeconds * 0.85, LongOutageSeconds)
         : random.Seconds(0.1, World.Slowness > 1 ? 60 : 15);
@@ -147,7 +150,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
             from other in those
             select string.CompareOrdinal(one.Name, other.Name) < 0 ? (one.Machine, other.Machine) : (other.Machine, one.Machine)).ToList();
         links.ForEach(link => CountCut(link, 1));
-        await TroubleAsync(these.Select(static one => one.Site).Intersect(those.Select(static other => other.Site)), outage);
+        await TroubleAsync(TroublesBetween(these, those), outage);
         links.ForEach(link => CountCut(link, -1));
     }
 
@@ -161,7 +164,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         if (Step($"resets the connections between {one} and {other}"))
         {
             Stage.ResetConnections(one.Machine, other.Machine);
-            return TroubleAsync(one.Site == other.Site ? [one.Site] : [], TimeSpan.Zero);
+            return TroubleAsync(TroublesBetween([one], [other]), TimeSpan.Zero);
         }
 
         return Task.CompletedTask;
@@ -173,18 +176,17 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         if (Step($"delays the bytes between {one} and {other} by {Length(delay)} for {Length(outage)}"))
         {
             Stage.SetDelay(one.Machine, other.Machine, delay);
-            await TroubleAsync(one.Site == other.Site ? [one.Site] : [], outage);
+            await TroubleAsync(TroublesBetween([one], [other]), outage);
             Stage.SetDelay(one.Machine, other.Machine, one.DelayTo(other));
         }
     }
 
-    /// <summary>Waits out a fault of the network, and notes it at the sites that have it between their own processes.</summary>
-    private async Task TroubleAsync(IEnumerable<Site> sites, TimeSpan outage)
+    /// <summary>Waits out a fault of the network, and notes its time.</summary>
+    private async Task TroubleAsync(List<Troubles> troubles, TimeSpan outage)
     {
-        var troubled = sites.ToList();
-        troubled.ForEach(site => site.Troubles.Begin(World.Now));
+        troubles.ForEach(one => one.Begin(World.Now));
         await World.WaitAsync(outage, World.StormEnded);
-        troubled.ForEach(site => site.Troubles.End(World.Now));
+        troubles.ForEach(one => one.End(World.Now));
     }
 
     private async Task SpoilCallsAsync(Random random)
@@ -193,7 +195,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         if (Step($"holds up or loses {percent} % of the grain calls for {Length(outage)}"))
         {
             Stage.SetCallFaults(percent / 100.0);
-            await TroubleAsync(World.Sites, outage);
+            await TroubleAsync(World.Sites.ConvertAll(static site => site.Troubles), outage);
             Stage.SetCallFaults(0);
         }
     }

@@ -29,6 +29,9 @@ public sealed class Site(string name, SiteRole role)
 
     public Troubles Troubles { get; } = new();
 
+    /// <summary>The times in which a line to another site was faulty or turned off.</summary>
+    public Troubles LineTroubles { get; } = new();
+
     /// <summary>The regions that the remotes of a leaf list.</summary>
     public List<Site> Hubs { get; } = [];
 

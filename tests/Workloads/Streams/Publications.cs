@@ -38,6 +38,9 @@ internal sealed class Publications(Workload workload, DrawnStream stream, bool n
     /// <summary>Messages that one connection has sent once each, without waiting.</summary>
     public List<List<Message>> Series { get; } = [];
 
+    /// <summary>Called for each message as it is published.</summary>
+    public Action<Message>? Issued { get; set; }
+
     public Message Issue(JetStreamClient publisher)
     {
         var random = workload.Random;
@@ -45,6 +48,7 @@ internal sealed class Publications(Workload workload, DrawnStream stream, bool n
             publisher.Name, stream.Account, $"{stream.Root}.{random.Pick("a", "b", "c")}", random.Size(1, random.Chance(0.02) ? 100_000 : 1500));
         Stored.Expect(message);
         Republished.Allow(message);
+        Issued?.Invoke(message);
         return message;
     }
 

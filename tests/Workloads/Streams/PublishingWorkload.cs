@@ -15,6 +15,7 @@ public sealed class PublishingWorkload(World world) : Workload(world)
     private readonly List<(Message Message, long Sequence)> _republished = [];
     private DrawnStream _stream = null!;
     private Publications _publications = null!;
+    private NatsClient? _subscriber;
     private bool _skipsSync;
     private bool _requiresSenders;
 
@@ -49,17 +50,28 @@ public sealed class PublishingWorkload(World world) : Workload(world)
         if (!_skipsSync && Random.Chance(0.5))
         {
             config["republish"] = new JsonObject { ["src"] = "pubs.>", ["dest"] = "pubs-seen.>" };
-            _stream.Connect("subscriber").Nats.Subscribe("pubs-seen.>", OnRepublished);
+            _subscriber = _stream.Connect("subscriber").Nats;
+            _subscriber.Subscribe("pubs-seen.>", OnRepublished);
         }
 
         await _stream.CreateAsync();
     }
 
-    public override Task RunAsync() => Task.WhenAll([.. Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()), ChangeAsync()]);
+    public override Task RunAsync()
+    {
+        if (_subscriber is { } subscriber)
+        {
+            var ways = new Ways(this, [_stream.Site]);
+            _publications.Issued = message => ways.IfQuiet(message, () => OweRepublishing(subscriber, message));
+        }
+
+        return Task.WhenAll([.. Enumerable.Range(0, Random.Next(1, 4)).Select(_ => PublishAsync()), ChangeAsync()]);
+    }
 
     public override async Task SettleAsync()
     {
         await this.RequireWriteAsync(_publications.Stored.Kind, PublishPlainAsync);
+        await (_subscriber is null ? Task.CompletedTask : ProbeRepublishingAsync());
         await _stream.RestAsync();
         var stored = await _stream.AuditAsync(_stream.Owner);
         ExcuseUnsynced(stored);
@@ -76,6 +88,29 @@ public sealed class PublishingWorkload(World world) : Workload(world)
         _publications.Judge(stored, _publications.Stored.InBackup(backup));
         await Task.WhenAll(_copies.Select(copy => copy.CheckAsync(stored, auditor, backup)));
     });
+
+    private void OweRepublishing(NatsClient subscriber, Message message)
+    {
+        if (message.AcknowledgedAt is not null && Ways.WasThere(subscriber, message))
+        {
+            Ledger.Count("publishes: owed to a subscriber");
+            _publications.Republished.Expect(message);
+        }
+    }
+
+    private async Task ProbeRepublishingAsync()
+    {
+        Message? probe = null;
+        if (!await World.EventuallyAsync(async () =>
+        {
+            probe = await PublishPlainAsync();
+            await World.WaitAsync(0.5);
+            return _publications.Republished.HasArrived(probe);
+        }))
+        {
+            _publications.Republished.Report("gets nothing after the faults", probe!);
+        }
+    }
 
     private void OnRepublished(NatsMessage seen)
     {

@@ -42,6 +42,9 @@ public sealed class NatsClient
     /// <summary>Number of connections so far. While it stays the same and <see cref="Server"/> is set, the server has lost nothing that was sent.</summary>
     public int Connections { get; private set; }
 
+    /// <summary>When it last got a connection.</summary>
+    public TimeSpan ConnectedAt { get; private set; }
+
     public bool IsClosed { get; private set; }
 
     /// <summary>A subject that no other inbox of the world has.</summary>
@@ -245,7 +248,7 @@ public sealed class NatsClient
                 if (Server is null)
                 {
                     Speak("is connected to", server.Name, headers: null, []);
-                    (Server, Connections) = (server, Connections + 1);
+                    (Server, Connections, ConnectedAt) = (server, Connections + 1, World.Now);
                     _connected.TrySetResult();
                 }
 
