@@ -24,6 +24,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     private bool _isPublishing;
     private bool _discardsOld;
     private bool _wasCreatedFirst;
+    private bool _mayBeMadeAgain;
 
     /// <summary>Whether its site had no key at first, so that its messages may grow in a restore.</summary>
     public required bool BeganPlain { get; init; }
@@ -108,7 +109,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         restore is not null && _discardsOld && _limit == "max_bytes" && BeganPlain && KeySettings.Of(site.Servers[0]).Count > 0
             ? $"from a plain {restore.Backup.Kind} under max_bytes and a key"
         : _wasCreatedFirst ? "created just as a restore begins"
-        : _past.FailedRestore is { } failed ? $"made again beside a failed restore of its {failed.Backup.Kind}"
+        : _mayBeMadeAgain && _past.FailedRestore is { } failed ? $"made again beside a failed restore of its {failed.Backup.Kind}"
         : null;
 
     /// <summary>Gives the filled stream a limit that would drop its oldest messages, with room for all that it has. It gets no more of them.</summary>
@@ -183,7 +184,7 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
 
             var wasThere = await other.DeleteAsync();
             var created = await other.Client.CallAsync($"STREAM.CREATE.{name}", _config);
-            _wasCreatedFirst = !wasThere && created.IsSuccess;
+            (_wasCreatedFirst, _mayBeMadeAgain) = (!wasThere && created.IsSuccess, created.IsSuccess || created.IsPassing);
             workload.Tell($"has created {name} again: {(created.IsSuccess ? "done" : created)}");
             await PublishAsync(5);
             return created.IsSuccess;

@@ -178,10 +178,17 @@ internal sealed class Reader
     public Destination InBackup(RestoredBackup backup)
     {
         var twin = Owed.InBackup(backup);
-        twin.Circumstance = message => _firstLetterAt.GetValueOrDefault(message) > backup.BegunAt
+        twin.Circumstance = message => _firstLetterAt.TryGetValue(message, out var readAt) && MayBeStoredDuring(backup, readAt)
             ? "on its way between its channel and the letters"
             : Owed.Circumstance!(message);
         return twin;
+    }
+
+    /// <summary>A letter is read moments after it is stored, unless a fault is in the way.</summary>
+    private static bool MayBeStoredDuring(RestoredBackup backup, TimeSpan readAt)
+    {
+        var soonAfter = backup.EndedAt + TimeSpan.FromSeconds(1);
+        return readAt > backup.BegunAt && (readAt <= soonAfter || backup.Original.Troubles.AreBetween(backup.BegunAt - TimeSpan.FromSeconds(5), soonAfter));
     }
 
     private Message? FindOvertaken(Channel channel, Message message) => channel.Messages.Find(other =>

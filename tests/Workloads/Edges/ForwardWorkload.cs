@@ -9,10 +9,11 @@ namespace Bayou.Workloads.Edges;
 public sealed class ForwardWorkload(World world) : Workload(world)
 {
     private const string Stream = "TRIPS";
-    private const string Cache = "LAST_TRIPS";
+    private const string Cache = "SEEN_TRIPS";
 
     private readonly List<Truck> _trucks = [];
-    private readonly HashSet<Truck> _cached = [];
+    private readonly List<Depot> _depots = [];
+    private readonly HashSet<Message> _takenByDepots = [];
     private Account _account = null!;
     private RelayedStream _hub = null!;
     private JsonObject _config = null!;
@@ -49,15 +50,14 @@ public sealed class ForwardWorkload(World world) : Workload(world)
         await Task.WhenAll([_hub.Owner.CreateStreamAsync(_config), .. _trucks.Select(truck => truck.SetUpAsync(_hub))]);
         foreach (var (truck, depot) in _trucks.SelectMany(truck => World.Leaves.Except([truck.Site]).Select(depot => (truck, depot))))
         {
-            if (Random.Chance(0.5) && Step($"has {depot} keep the last messages of {truck.Site}"))
+            if (Random.Chance(0.5) && Step($"has {depot} keep the messages of {truck.Site}"))
             {
-                _cached.Add(truck);
-                await ConnectJetStream(depot, _account.Owner, "depot").CreateStreamAsync(new JsonObject
+                _depots.Add(new Depot(depot, truck, ConnectJetStream(depot, _account.Owner, "depot"), IsInMemory: Random.Chance(0.5)));
+                await _depots[^1].Client.CreateStreamAsync(new JsonObject
                 {
-                    ["name"] = $"{Cache}_{truck.Site}",
+                    ["name"] = _depots[^1].Stream,
                     ["subjects"] = new JsonArray($"trips.{truck.Site}.>"),
-                    ["max_msgs_per_subject"] = 1,
-                    ["storage"] = Random.Pick("file", "memory"),
+                    ["storage"] = _depots[^1].IsInMemory ? "memory" : "file",
                 });
             }
         }
@@ -93,6 +93,7 @@ public sealed class ForwardWorkload(World world) : Workload(world)
             }
         }
 
+        await Task.WhenAll(_depots.Select(FindTakenAsync));
         _hub.Judge();
     }
 
@@ -106,8 +107,21 @@ public sealed class ForwardWorkload(World world) : Workload(world)
     private Truck TruckOf(Message message) => _trucks.Single(truck => message.Subject.Split('.')[1] == truck.Site.Name);
 
     private string? CircumstanceOf(Message message) => TruckOf(message).HasUsedId(message) ? "with an id that was last used before the duplicate window"
-        : _cached.Contains(TruckOf(message)) ? "while another leaf has a stream on its subject"
+        : _takenByDepots.Contains(message) ? "while another leaf has a stream on its subject"
         : null;
+
+    /// <summary>Finds the messages that the hub lacks and a depot has acknowledged. One in memory may have lost them since.</summary>
+    private async Task FindTakenAsync(Depot depot)
+    {
+        var lacking = _hub.Destination.Missing.Where(message => TruckOf(message) == depot.Truck && !_hub.Has(message)).ToList();
+        if (lacking.Count > 0)
+        {
+            var isThere = (await depot.Client.InsistAsync($"STREAM.INFO.{depot.Stream}")).IsSuccess;
+            var kept = (isThere ? await depot.Client.ReadAsync(depot.Stream) : []).Select(stored => Ledger.Find(stored.Payload)).ToHashSet();
+            _takenByDepots.UnionWith(
+                lacking.Where(message => kept.Contains(message) || (depot.IsInMemory && depot.Site.Troubles.AreBetween(message.SentAt, World.Now))));
+        }
+    }
 
     /// <summary>Only ever raises the limit, since a lower one would remove messages.</summary>
     private async Task MakeRoomAsync()
@@ -121,5 +135,11 @@ public sealed class ForwardWorkload(World world) : Workload(world)
                 _mayHaveShrunk |= (await _hub.Owner.CallAsync($"STREAM.UPDATE.{Stream}", _config)).IsPassing;
             }
         }
+    }
+
+    /// <summary>A leaf with a stream on the subjects of another leaf's truck.</summary>
+    private sealed record Depot(Site Site, Truck Truck, JetStreamClient Client, bool IsInMemory)
+    {
+        public string Stream => $"{Cache}_{Truck.Site}";
     }
 }

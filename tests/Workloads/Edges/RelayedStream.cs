@@ -7,7 +7,7 @@ namespace Bayou.Workloads.Edges;
 /// <summary>A stream that gets its messages from an outbox or another stream, some time after their publishers have the ack.</summary>
 internal sealed class RelayedStream(Workload workload, Site site, Account account, string name, Destination destination)
 {
-    private readonly List<(TimeSpan AskedAt, TimeSpan AnsweredAt, long Last)> _looks = [];
+    private readonly StreamProgress _progress = new(workload, name);
     private readonly Dictionary<Message, long> _sequences = [];
 
     public Site Site => site;
@@ -24,24 +24,13 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
 
     private World World => workload.World;
 
-    /// <summary>Notes now and then how far it has come, which tells what a backup must have.</summary>
-    public async Task WatchAsync()
-    {
-        while (await workload.PauseAsync(3))
-        {
-            var askedAt = World.Now;
-            if ((long?)(await Owner.CallAsync($"STREAM.INFO.{name}"))["state"]?["last_seq"] is { } last)
-            {
-                _looks.Add((askedAt, World.Now, last));
-            }
-        }
-    }
+    public Task WatchAsync() => _progress.WatchAsync(Owner, meanSeconds: 3);
 
     /// <summary>Reads until all that is owed is there, or overdue.</summary>
     public Task<bool> AwaitOwedAsync() => World.EventuallyAsync(async () =>
     {
         await ReadOnAsync();
-        return destination.Missing.All(_sequences.ContainsKey);
+        return destination.Missing.All(Has);
     });
 
     public async Task ReadOnAsync()
@@ -82,14 +71,17 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
 
     /// <summary>Whether a message came only after a time, so that the place before it must have had it until then.</summary>
     public bool HasComeAfter(Message message, TimeSpan time) =>
-        _sequences.TryGetValue(message, out var sequence) && _looks.Exists(look => look.AskedAt > time && look.Last < sequence);
+        _sequences.TryGetValue(message, out var sequence) && _progress.ReachedOnlyAfter(sequence, time);
 
     public async Task CheckRestoredAsync(RestoredBackup backup)
     {
         if (backup.Original == site)
         {
-            var had = _looks.Where(look => look.AnsweredAt <= backup.BegunAt).Select(static look => look.Last).DefaultIfEmpty().Max();
-            await CheckRestoredAsync(backup, name, destination.InBackup(backup), message => _sequences.GetValueOrDefault(message, long.MaxValue) <= had);
+            await CheckRestoredAsync(
+                backup,
+                name,
+                destination.InBackup(backup),
+                message => _progress.HadReached(_sequences.GetValueOrDefault(message, long.MaxValue), backup.BegunAt));
         }
     }
 

@@ -94,6 +94,12 @@ internal sealed class Crew
 
     public bool HasUpdateInDoubt { get; set; }
 
+    /// <summary>The consumer sequences that its workers have got.</summary>
+    public HashSet<long> SeenDeliveries { get; } = [];
+
+    /// <summary>Whether it may have made deliveries that reached no worker. An audit finds that out.</summary>
+    public bool MayHaveUnseenDeliveries { get; set; }
+
     public bool Wants(Job job) => Lane is null || Lane == job.Lane;
 
     public bool HasWanted(Job job) => _firstLane is null || _firstLane == job.Lane;
@@ -102,6 +108,9 @@ internal sealed class Crew
 
     /// <summary>Deliveries that no worker has seen count too, so under <c>max_deliver</c> any job may be given up.</summary>
     public bool MayHaveGivenUp(Job job, TimeSpan by) => Of(job).TerminatedAt <= by || (HasMaxDeliver && job.Message.SentAt <= by && HasWanted(job));
+
+    /// <summary>Whether a job may have had all its deliveries, as far as the last audit knows.</summary>
+    public bool MayHaveRunOut(Job job) => HasMaxDeliver && HasWanted(job) && (MayHaveUnseenDeliveries || Of(job).HighestCount >= (int)Config["max_deliver"]!);
 
     public string KeyOf(Job job) => IsReordered ? "" : Key(OrderBy) switch
     {

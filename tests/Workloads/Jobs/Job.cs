@@ -42,7 +42,13 @@ internal enum Temper
 /// <summary>The dealings of one consumer with one job. Answers are noted before they are sent, since they may count without a confirmation.</summary>
 internal sealed class Handling
 {
-    public int Deliveries { get; set; }
+    public int Deliveries => DeliveredAt.Count;
+
+    /// <summary>When workers got it.</summary>
+    public List<TimeSpan> DeliveredAt { get; } = [];
+
+    /// <summary>The highest count of deliveries that the server has named.</summary>
+    public int HighestCount { get; set; }
 
     public TimeSpan? DoneAt { get; set; }
 

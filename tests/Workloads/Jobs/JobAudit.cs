@@ -40,11 +40,11 @@ internal sealed class JobAudit
 
     /// <summary>The acknowledged jobs of a consumer that are no letters, and were not finished by a time.</summary>
     public IEnumerable<Job> FindOpen(Crew crew, TimeSpan by) => _queue.Jobs.Where(job => job.Sequence > 0 && crew.Wants(job) && !_queue.TeamOf(crew).Exists(
-        one => one.Of(job).DoneAt <= by || _letters.Contains((job, one.Name)) || (!one.HasLetters && one.MayHaveGivenUp(job, by))));
+        one => one.Of(job).DoneAt <= by || _letters.Contains((job, one.Name)) || (!one.HasLetters && one.Of(job).TerminatedAt <= by)));
 
     /// <summary>Whether a request or a limit may have removed the letter of a job by a time.</summary>
     public bool MayHaveLostLetter(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(
-        one => one.Of(job).LetterRemovableAt <= by || ((_box.IsInDoubt || _box.DropsOldLetters) && one.MayHaveGivenUp(job, by)));
+        one => one.HasLetters && (one.Of(job).LetterRemovableAt <= by || ((_box.IsInDoubt || _box.DropsOldLetters) && one.MayHaveGivenUp(job, by))));
 
     /// <summary>Whether a job may be gone by a time. A letter has escaped the limits of the queue, and stays safe from them when it is sent again.</summary>
     public bool IsExcused(Crew crew, Job job, TimeSpan by) =>
@@ -65,7 +65,7 @@ internal sealed class JobAudit
     private bool WasResent(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(one => one.Of(job).ResentAt <= by);
 
     private bool MeetsRestore(Crew crew, Job job, TimeSpan by) =>
-        _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, absence.Until)));
+        _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.HasLetters && one.MayHaveGivenUp(job, absence.Until)));
 
     private IEnumerable<(string Symptom, Job Job)> Judge(Crew crew, TimeSpan now)
     {
@@ -75,47 +75,47 @@ internal sealed class JobAudit
         var parked = givenUp.FindAll(job => crew.MayWait && (_letters.Contains((job, crew.Name)) || MayHaveLostLetter(crew, job, now)));
         var putOff = mine.FindAll(job => crew.Of(job) is { IsPutOff: true, Confirmed: null });
         var waits = new Waits(crew, mine, [.. refused, .. parked], putOff);
+        var stop = crew.IsOrdered ? "its key is blocked" : "its consumer stops";
         foreach (var job in FindOpen(crew, now))
         {
-            var handling = crew.Of(job);
-            if (!IsStored(job))
+            var symptom = !IsStored(job) ? IsExcused(crew, job, now) ? null : Join("lost", ExplainLoss(crew, job, now))
+                : StaysByItself(job) ? null
+                : !waits.Explain(job) ? Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, refused.Count > 0, now))
+                : WaitsForMissingBox(job) ? Join("never delivered", $"{stop} by a policy whose stream for letters the account lacks")
+                : null;
+            if (symptom is not null)
             {
-                if (!IsExcused(crew, job, now))
-                {
-                    yield return (Join("lost", ExplainLoss(crew, job, now)), job);
-                }
-            }
-            else if (handling.IsPutOff || MayHaveLostLetter(crew, job, now) || (refused.Contains(job) && (handling.Deliveries > 0 || !_box.IsMissing)))
-            {
-                continue;
-            }
-            else if (_box.IsMissing && waits.Explain(job))
-            {
-                if (!new Waits(crew, mine, [], putOff).Explain(job) && (crew.IsOrdered || refused.Count >= MostWaitingLetters))
-                {
-                    var stop = crew.IsOrdered ? "its key is blocked" : "its consumer stops";
-                    yield return (Join("never delivered", $"{stop} by a policy whose stream for letters the account lacks"), job);
-                }
-            }
-            else if (!waits.Explain(job))
-            {
-                yield return (Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, refused.Count > 0, now)), job);
+                yield return (symptom, job);
             }
         }
+
+        bool StaysByItself(Job job)
+        {
+            var hasNoRoomForLetter = refused.Contains(job) && (crew.Of(job).Deliveries > 0 || !_box.IsMissing);
+            var hasRunOut = _queue.TeamOf(crew).Exists(one => !one.HasLetters && one.MayHaveRunOut(job));
+            return crew.Of(job).IsPutOff || hasNoRoomForLetter || hasRunOut || MayHaveLostLetter(crew, job, now);
+        }
+
+        bool WaitsForMissingBox(Job job) =>
+            _box.IsMissing && (crew.IsOrdered || refused.Count >= MostWaitingLetters) && !new Waits(crew, mine, [], putOff).Explain(job);
     }
 
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
     private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
     {
         var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(other) && crew.Of(other).Confirmed is null).ToList();
-        return givenUp.Contains(job) && !_queue.RemovesAcknowledged && MeetsRestore(crew, job, now) ? BeforeRestore
-            : isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job) ? "since another letter is refused"
-            : crew.WasReset && !_queue.RemovesAcknowledged && givenUp.Contains(job) ? "given up before a reset, and without a letter"
-            : crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job)
-                ? "behind a job that was put off and is gone"
-            : crew.IsOrdered && crew.MostHeld < int.MaxValue && crew.Of(job).TerminatedAt is null && gone.Exists(other => crew.Of(other).Deliveries == 0)
-                ? "while jobs that are gone fill max_held"
-            : crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job) ? BeforeRestore
+        var isGivenUpAndKept = givenUp.Contains(job) && !_queue.RemovesAcknowledged;
+        var isBehindRefusedLetter = isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job);
+        var isBehindGoneDelay = crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job);
+        var mayLackRoomToBeHeld = crew is { IsOrdered: true, MostHeld: < int.MaxValue } && crew.Of(job).TerminatedAt is null
+            && gone.Exists(other => crew.Of(other).Deliveries == 0);
+        var isBehindLetterOfRestore = crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job);
+        return isGivenUpAndKept && MeetsRestore(crew, job, now) ? BeforeRestore
+            : isBehindRefusedLetter ? "since another letter is refused"
+            : isGivenUpAndKept && crew.WasReset ? "given up before a reset, and without a letter"
+            : isBehindGoneDelay ? "behind a job that was put off and is gone"
+            : mayLackRoomToBeHeld ? "while jobs that are gone fill max_held"
+            : isBehindLetterOfRestore ? BeforeRestore
             : null;
     }
 

@@ -14,9 +14,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
     private const string Copy = "HANDED";
 
     private readonly List<string> _queues = [];
-
-    /// <summary>The last sequence that the copy had at some times.</summary>
-    private readonly List<(TimeSpan At, long Last)> _progress = [];
+    private StreamProgress _progress = null!;
     private List<StoredMessage> _stored = [];
     private bool _hasLimitInDoubt;
     private Site _site = null!;
@@ -32,6 +30,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
     {
         (_site, _account) = (Random.Chance(0.5) ? World.Main : Random.Pick(World.Sites), Random.Pick(World.Accounts));
         _owner = ConnectJetStream(_site, _account.Owner, "owner");
+        _progress = new StreamProgress(this, Copy);
         _copied = Ledger.Open("copy of a queue", Copy, _account, Promise.OnceInOrder);
         _queues.AddRange(Enumerable.Range(1, Random.Pick(1, 1, 2)).Select(static number => $"HANDOVER{number}"));
         foreach (var queue in _queues)
@@ -63,7 +62,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
         _site.BackupBegins += () => _backup.TrySetResult();
     }
 
-    public override Task RunAsync() => Task.WhenAll([OperateAsync(), .. _queues.Select(PublishAsync)]);
+    public override Task RunAsync() => Task.WhenAll([OperateAsync(), _progress.WatchAsync(_owner, meanSeconds: 0.7), .. _queues.Select(PublishAsync)]);
 
     public override async Task SettleAsync()
     {
@@ -76,13 +75,15 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
         if (backup.Original == _site)
         {
             var (auditor, copied) = (ConnectJetStream(backup.Copy, _account.Owner, "auditor"), _copied.InBackup(backup));
-            var last = _progress.Where(seen => seen.At <= backup.BegunAt).Select(static seen => seen.Last).DefaultIfEmpty().Max();
-            var atRest = _stored.Where(stored => stored.Sequence <= last).Select(stored => Ledger.Find(stored.Payload)).ToHashSet();
-            copied.Circumstance = message => atRest.Contains(message) ? null : "on its way from its queue";
+            copied.Circumstance = message => WasAtRest(message, backup) ? null : "on its way from its queue";
             await CollectAsync(backup.Copy, auditor, copied);
             await auditor.Nats.CloseAsync();
         }
     }
+
+    /// <summary>Whether a job is known to have been in the copy before a backup, or to have stayed in its queue until after it.</summary>
+    private bool WasAtRest(Message message, RestoredBackup backup) => _stored.Find(stored => Ledger.Find(stored.Payload) == message) is { } copy
+        && (_progress.HadReached(copy.Sequence, backup.BegunAt) || _progress.ReachedOnlyAfter(copy.Sequence, backup.EndedAt));
 
     private JsonObject Place(JsonObject config) => config.Merge(new JsonObject { ["num_replicas"] = _site.Replicas, ["placement"] = _site.Placement });
 
@@ -118,9 +119,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
             else if ((int?)_config["max_msgs"] + random.Size(2, 30) is { } most && Step($"makes room for {most} jobs in {Copy}"))
             {
                 _config["max_msgs"] = most;
-                var answer = await _owner.CallAsync($"STREAM.UPDATE.{Copy}", _config);
-                _hasLimitInDoubt |= answer.IsPassing;
-                _progress.Add((World.Now, (long?)answer["state"]?["last_seq"] ?? 0));
+                _hasLimitInDoubt |= (await _owner.CallAsync($"STREAM.UPDATE.{Copy}", _config)).IsPassing;
             }
         }
     }

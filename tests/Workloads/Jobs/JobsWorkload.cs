@@ -181,11 +181,20 @@ public sealed class JobsWorkload(World world) : Workload(world)
         (await AddCrewAsync(random, Crew.SecondName, JobQueue.Lanes[1])).IsReordered = true;
     }
 
+    /// <summary>The consumer's sequence counts its deliveries, but a reset or a fault may set it back.</summary>
+    private async Task LookForUnseenAsync(Crew crew) => crew.MayHaveUnseenDeliveries = crew.WasReset || _site.Troubles.AreBetween(TimeSpan.Zero, World.Now)
+        || (long)(await _owner.RequireAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}"))["delivered"]!["consumer_seq"]! > crew.SeenDeliveries.Count;
+
     /// <summary>Waits until all jobs are accounted for, and reports those that never are.</summary>
     private async Task<bool> AuditAsync()
     {
         List<(string Symptom, Crew Crew, Job Job)> complaints = [];
-        await World.EventuallyAsync(async () => (complaints = (await JobAudit.TakeAsync(_queue, _box, _jobs, _letters)).FindComplaints(World.Now)).Count == 0);
+        await World.EventuallyAsync(async () =>
+        {
+            await Task.WhenAll(_queue.Crews.Where(static crew => crew is { HasMaxDeliver: true, HasLetters: false }).Select(LookForUnseenAsync));
+            complaints = (await JobAudit.TakeAsync(_queue, _box, _jobs, _letters)).FindComplaints(World.Now);
+            return complaints.Count == 0;
+        });
         Ledger.Count("jobs: letters at an audit", _letters.Messages.Count);
         foreach (var crew in complaints.Select(static complaint => complaint.Crew).Distinct())
         {

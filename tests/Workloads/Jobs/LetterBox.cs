@@ -17,7 +17,8 @@ internal sealed class LetterBox
     public LetterBox(Random random, Site site, string name, bool isMissing)
     {
         (_site, Name, IsMissing) = (site, name, isMissing);
-        Config = random.Chance(0.5) ? Unlimited() : DrawLimited(random);
+        WasLimited = !random.Chance(0.5);
+        Config = WasLimited ? DrawLimited(random) : Unlimited();
         if (random.Chance(0.1))
         {
             (Config, DropsOldLetters) = (Unlimited().Merge(new JsonObject { ["max_msgs"] = random.Size(3, 30) }), true);
@@ -36,6 +37,9 @@ internal sealed class LetterBox
 
     /// <summary>Whether a request to delete it got no clear answer, and so may be carried out at any time.</summary>
     public bool IsInDoubt { get; set; }
+
+    /// <summary>Whether it has, or once had, a limit by which it refuses letters.</summary>
+    public bool WasLimited { get; set; }
 
     /// <summary>The times from a deletion to the end of its restore.</summary>
     public List<(TimeSpan From, TimeSpan Until)> Absences { get; } = [];

@@ -20,7 +20,11 @@ internal sealed class QueueChanges(Workload workload, JobQueue queue, LetterBox 
 
     public Task StepDownAsync(Random random) => AskAsync($"STREAM.LEADER.STEPDOWN.{random.Pick(JobQueue.Name, box.Name)}", body: null);
 
-    public Task LimitBoxAsync(Random random) => AskAsync($"STREAM.UPDATE.{box.Name}", random.Chance(0.6) ? box.Unlimited() : WithoutLoss(random));
+    public Task LimitBoxAsync(Random random)
+    {
+        var isLifted = random.Chance(0.6);
+        return AskAsync($"STREAM.UPDATE.{box.Name}", isLifted ? box.Unlimited() : WithoutLoss(random), () => box.WasLimited |= !isLifted);
+    }
 
     /// <summary>Deletes a job, by preference one that holds up others, or purges its subject.</summary>
     public Task RemoveAsync(Crew crew, Random random)

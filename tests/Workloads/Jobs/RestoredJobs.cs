@@ -6,6 +6,9 @@ namespace Bayou.Workloads.Jobs;
 /// <summary>Holds a restored backup against the jobs: each one that was open when it was taken is a letter there, or still reaches a worker.</summary>
 internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox box, RestoredBackup backup)
 {
+    /// <summary>A letter that was refused is tried again within this time.</summary>
+    private static readonly TimeSpan Retry = TimeSpan.FromSeconds(5);
+
     private readonly JetStreamClient _client = workload.ConnectJetStream(backup.Copy, queue.Account.Owner, "auditor");
 
     private World World => workload.World;
@@ -27,8 +30,8 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
             open.FindAll(job => !audit.IsStored(job)).ForEach(job => Report("lost", crew, job));
 
-            // A work queue shows by itself what is still to be done.
-            if (!queue.IsWorkQueue && letters.Info.IsSuccess && open.Exists(audit.IsStored))
+            // A work queue shows by itself what is still to be done. Without letters nothing shows which jobs the copy gives up.
+            if (!queue.IsWorkQueue && letters.Info.IsSuccess && (crew.HasLetters || !crew.HasMaxDeliver) && open.Exists(audit.IsStored))
             {
                 await DrainAsync(crew, open.FindAll(job => audit.IsStored(job) && !crew.Of(job).IsPutOff), letters);
             }
@@ -63,10 +66,21 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
     }
 
     /// <summary>Tells a job that may have been on its way to the letters, or back, from one that stayed where it was.</summary>
-    private string? Moving(Crew crew, Job job) => queue.TeamOf(crew).Exists(
-        one => one.MayHaveGivenUp(job, backup.EndedAt) && (!(one.Of(job).LetterSeenAt <= backup.BegunAt) || queue.HasCopies))
-        ? "on its way between its stream and the letters"
-        : null;
+    private string? Moving(Crew crew, Job job) =>
+        queue.TeamOf(crew).Exists(one => MayHaveMoved(one, job)) ? "on its way between its stream and the letters" : null;
+
+    private bool MayHaveMoved(Crew crew, Job job)
+    {
+        // Its last delivery ends with a term, a nak or the ack wait, which a delay or a backoff makes up to twice as long.
+        var (handling, since) = (crew.Of(job), backup.BegunAt - (2 * crew.AckWait) - Retry);
+        var deliveries = handling.DeliveredAt.FindAll(time => time <= backup.EndedAt);
+        var mayBeGivenUp = crew.HasLetters && deliveries.Count > 0 && crew.MayHaveGivenUp(job, backup.EndedAt);
+        var mayBeSentAgain = handling.ResentAt <= backup.EndedAt || (queue.HasCopies && deliveries.Exists(time => time >= since));
+        var mayHaveWaited = box.WasLimited || box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= since)
+            || queue.Site.Troubles.AreBetween(since, backup.EndedAt);
+        var wasLetterBefore = handling.LetterSeenAt <= backup.BegunAt;
+        return mayBeGivenUp && (mayBeSentAgain || (!wasLetterBefore && (deliveries[^1] >= since || mayHaveWaited)));
+    }
 
     private void Report(string anomaly, Crew crew, Job job) => workload.Ledger.Report(
         $"restored job: {anomaly}{(Moving(crew, job) is { } circumstance ? $", {circumstance}" : "")}",

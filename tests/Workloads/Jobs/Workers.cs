@@ -78,7 +78,10 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
         }
 
         var handling = crew.Of(job);
-        if (++handling.Deliveries == 1)
+        handling.DeliveredAt.Add(World.Now);
+        handling.HighestCount = Math.Max(handling.HighestCount, delivery.Count);
+        crew.SeenDeliveries.Add(delivery.ConsumerSequence);
+        if (handling.Deliveries == 1)
         {
             CheckOrder(crew, job, delivery);
             handling.IsBesideFilter = !crew.Wants(job) && crew.NarrowedAt < asked && delivery.Count == 1 && !queue.HasCopies;

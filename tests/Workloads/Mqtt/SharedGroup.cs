@@ -28,6 +28,9 @@ internal sealed class SharedGroup
 
     private IEnumerable<SharedGroup> Namesakes => _all.Where(other => other != this && other.Filter.ShareName == Filter.ShareName);
 
+    private IEnumerable<MqttConnection> Connections =>
+        Inbox.Devices.SelectMany(static member => member.Line.Connections).Where(static one => one.AcceptedAt is not null);
+
     /// <summary>Lets a NATS program join, for which the share name is a queue group.</summary>
     public void AddProgram()
     {
@@ -61,20 +64,25 @@ internal sealed class SharedGroup
     private string? Explain(Message message)
     {
         var (from, to) = (message.SentAt - Moment, (message.AcknowledgedAt ?? message.SentAt) + Moment);
-        var rivals = Namesakes.Where(other => other.Filter.Matches(_fleet[message].Topic)).ToList();
-        var connections = Inbox.Devices.SelectMany(static member => member.Line.Connections).Where(static one => one.AcceptedAt is not null).ToList();
-        var leaving = connections.FindAll(one => one.EndedAt >= from && one.EndedAt <= to);
-        var staying = _program is not null || Inbox.Devices.Exists(member =>
-            member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
-            && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
-        var isTroubled = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
-        return rivals.Exists(other => other.Inbox.Owed.HasArrived(message) || (leaving.Count == 0 && other.LosesMember(from, to)))
-            ? "taken by another filter with its share name"
-            : !staying ? "while no member is connected"
-            : leaving.Count > 0 && !isTroubled ? $"while one member {WayOf(leaving[0].Ending)} and another stays"
-            : isTroubled || !_fleet.WasSteady(_fleet.Site, from, to) ? "in a fault of servers or of their lines"
+        var leaving = Connections.FirstOrDefault(one => one.EndedAt >= from && one.EndedAt <= to);
+        var isTakenByNamesake = Namesakes.Any(other => other.Filter.Matches(_fleet[message].Topic)
+            && (other.Inbox.Owed.HasArrived(message) || (leaving is null && other.LosesMember(from, to))));
+        var isInFault = _fleet.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(3), to + TimeSpan.FromSeconds(1));
+        return isTakenByNamesake ? "taken by another filter with its share name"
+            : !KeepsMember(from, to) ? "while no member is connected"
+            : leaving is not null && !isInFault ? $"while one member {WayOf(leaving.Ending)} and another stays"
+            : isInFault || to < _fleet.ReadyAt || HasDeadConnection(from, to) ? "in a fault of servers or of their lines"
             : null;
     }
+
+    private bool KeepsMember(TimeSpan from, TimeSpan to) => _program is not null || Inbox.Devices.Exists(member =>
+        member.Subscriptions.All.Any(one => one.GrantedAt < from && !(one.LeavingAt <= to))
+        && member.Line.Connections.Exists(one => one.AcceptedAt < from && !(one.EndedAt <= to)));
+
+    /// <summary>Whether a member still trusts a connection that it has had through a recent fault, and will find silent or closed.</summary>
+    private bool HasDeadConnection(TimeSpan from, TimeSpan to) => !_fleet.WasSteady(_fleet.Site, from, to) && Connections.Any(one =>
+        one is { AcceptedAt: { } acceptedAt, Ending: Ending.Silence or Ending.ByServer } && acceptedAt < from && one.EndedAt > to
+        && _fleet.Site.Troubles.AreBetween(acceptedAt, from));
 
     private bool LosesMember(TimeSpan from, TimeSpan to) => Inbox.Devices.Exists(member =>
         member.Line.Connections.Exists(one => one.EndedAt >= from && one.EndedAt <= to)

@@ -119,7 +119,8 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
             }
             else if (message.Status == 0)
             {
-                World.Ledger.Report("pull: gets an error as if it were a message", $"{Name} pulls from {stream}.{consumer}: {Ledger.Excerpt(message.Payload)}");
+                var what = new ApiAnswer(message).Error == 0 ? "a message without an ack subject" : "an error as if it were a message";
+                World.Ledger.Report($"pull: gets {what}", $"{Name} pulls from {stream}.{consumer}: {Ledger.Excerpt(message.Payload)}");
             }
 
             if (deliveries.Count >= batch || (Delivery.Of(message) is null && message.Status != 100))
