@@ -21,7 +21,9 @@ internal static class Writes
     /// <summary>Reports a final refusal whose code is none of those that the message or the stream's settings give a reason for.</summary>
     public static void CheckRefusal(this Ledger ledger, Message message, ApiAnswer answer, params int[] expected)
     {
-        if (!answer.IsSuccess && !answer.IsPassing && !expected.Contains(answer.Error))
+        // A full disk is a fault that any stream may meet. The write after the faults shows that it has passed.
+        var isDiskFull = $"{answer["error"]?["description"]}".StartsWith("no space left", StringComparison.Ordinal);
+        if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !expected.Contains(answer.Error))
         {
             ledger.Report($"publish: is refused without a reason, with {answer.Error}", $"{message} gets {answer}", message);
         }
