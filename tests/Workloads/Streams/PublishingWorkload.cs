@@ -172,7 +172,7 @@ public sealed class PublishingWorkload(World world) : Workload(world)
             [("Nats-Expected-Last-Msg-Id", newest?.Headers[JetStreamClient.MessageId] ?? "none")],
             [("Nats-Expected-Stream", "PUBS")]);
         Headers headers = [.. _publications.DrawHeaders(message, needsId: true), .. condition];
-        var answer = await client.PublishAsync(message, headers, WrongLastId, ApiAnswer.WrongLastSequence, ApiAnswer.LastSequenceInFlux);
+        var answer = await client.PublishAsync(message, headers, [WrongLastId, ApiAnswer.WrongLastSequence, ApiAnswer.LastSequenceInFlux]);
         Ledger.Count(answer.IsSuccess ? "expectations: met" : "expectations: others");
         if (answer.IsSuccess)
         {

@@ -12,8 +12,6 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
 {
     public const string MessageId = "Nats-Msg-Id";
 
-    private const int MostTries = 3;
-
     /// <summary>Errors of a cluster that lacks servers for a new stream, as it does while they start in turn or are down.</summary>
     private static readonly int[] TooFewServers = [10005, 10023, 10074];
 
@@ -59,7 +57,7 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
     /// <summary>
     /// Publishes a message with its name as its id, tries again a few times while that may help, and notes the outcome in the ledger.
     /// </summary>
-    public async Task<ApiAnswer> PublishAsync(Message message, Headers? headers = null, params int[] expectedRefusals)
+    public async Task<ApiAnswer> PublishAsync(Message message, Headers? headers = null, int[]? expectedRefusals = null, int tries = 3)
     {
         headers = headers?[MessageId] is null ? [(MessageId, message.Name), .. headers ?? []] : headers;
         for (var (tried, isInDoubt) = (1, false); ; tried++)
@@ -72,7 +70,7 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
                 return answer;
             }
 
-            if (answer.IsPassing && tried < MostTries)
+            if (answer.IsPassing && tried < tries)
             {
                 message.Note(Name, $"gets {answer}, and tries again");
                 await World.WaitAsync(0.25);
@@ -88,7 +86,7 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
                 message.Refuse($"{answer}");
             }
 
-            World.Ledger.CheckRefusal(message, answer, expectedRefusals);
+            World.Ledger.CheckRefusal(message, answer, expectedRefusals ?? []);
             return answer;
         }
     }
