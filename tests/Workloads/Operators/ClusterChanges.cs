@@ -165,6 +165,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         server.MayDie = true;
         server.Logged += line => World.Detach(server.Name, line.Contains(Vacated, StringComparison.Ordinal) ? StartAgainAsync(server) : Task.CompletedTask);
         asked.Logged += WatchForLoss;
+        var hasStopped = false;
+        server.Logged += line => hasStopped |= line.Contains(Vacated, StringComparison.Ordinal);
         var patience = random.Pick("0", "1", "20", "20", "20");
         await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--timeout", patience], random.Chance(0.15) ? random.Seconds(0.001, 0.5) : null);
         if (server.Machine.IsRunning && random.Chance(0.3))
@@ -175,12 +177,16 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
 
         server.Start();
         await PauseAsync();
-        var isGone = !await AdmitAsync(server, asked, mayBeGone: true);
+        var (hadStopped, isGone) = (hasStopped, !await AdmitAsync(server, asked, mayBeGone: true));
         asked.Logged -= WatchForLoss;
         if (isGone)
         {
             await hands.RequireAsync("operator: a removed server never stops", () => $"{server}", () => Task.FromResult(!server.Machine.IsRunning));
             server.Machine.ReplaceDisk();
+        }
+        else if (hadStopped)
+        {
+            World.Ledger.Report("command: cluster add takes back a removal for which the server has already stopped", $"{server} at {asked}");
         }
 
         return isGone;
