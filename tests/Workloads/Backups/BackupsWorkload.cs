@@ -123,10 +123,24 @@ public sealed class BackupsWorkload(World world) : Workload(world)
                 + (getsKey ? " and a key" : ""))
             && await CopySite.StartAsync(this, backup, name, servers, keys) is { } copy)
         {
+            if (backup.ReplacedKeys.Any())
+            {
+                WatchKeys(backup, copy);
+            }
+
             await World.CheckRestoredAsync(new RestoredBackup($"{backup}", backup.Site, copy, backup.BegunAt, backup.EndedAt));
             await CopySite.KillAsync(copy);
         }
     }
+
+    /// <summary>Messages that cannot be opened would be lost in the eyes of every workload, each with a symptom of its own.</summary>
+    private void WatchKeys(SavedBackup backup, Site copy) => copy.Servers.ForEach(server => server.Logged += line =>
+    {
+        if (line.Contains("encrypted with a key that this server lacks", StringComparison.Ordinal))
+        {
+            World.Abandon("good backup: lacks a key of its messages, after changes of the key while it ran", $"{backup}: {line}", World.Now);
+        }
+    });
 
     /// <summary>A directory of generations, or a file if <paramref name="Keep"/> is null.</summary>
     private sealed record Place(Site Site, string Name, int? Keep)

@@ -100,7 +100,8 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
                 ? "which it copied before the source was removed and added again"
                 : null;
             const string Symptom = "origin: keeps messages that a copy should have taken";
-            workload.Ledger.Report(circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this} has {left.Count}: {consumers}", left.FirstOrDefault());
+            workload.Ledger.Report(
+                circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this} has {left.Count}: {consumers}", left.FirstOrDefault());
         }
     }
 

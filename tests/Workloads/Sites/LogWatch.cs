@@ -8,10 +8,10 @@ internal static partial class LogWatch
     private const int Words = 6;
 
     /// <summary>
-    /// The type of an exception and the first words of its message, or else a text's first line; without numbers and quotes. The stack is no part of it, since
-    /// inlining changes that.
+    /// The type of the innermost exception and the first words of its message, or else a text's first line; without numbers and quotes. The stack is no part of
+    /// it, since inlining changes that.
     /// </summary>
-    public static string KindOf(string text) => Thrown().Match(text) is { Success: true } thrown
+    public static string KindOf(string text) => Thrown().Matches(text) is [.., var thrown]
         ? $"{thrown.Groups["type"].Value} {string.Join(' ', Generalize(thrown.Groups["message"].Value).Split(' ').Take(Words))}"
         : Generalize(text.Split('\n')[0]);
 

@@ -12,8 +12,8 @@ internal sealed class Ways
     /// <summary>The server that was started last has its connections within this time.</summary>
     private static readonly TimeSpan Start = TimeSpan.FromSeconds(5);
 
-    /// <summary>Connections are made again, and leaders are found, within this time after a fault.</summary>
-    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(15);
+    /// <summary>Connections are made again, and leaders are found, within this time after a fault. A region may back off for half a minute.</summary>
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(45);
 
     private static readonly string[] SignsOfChange = ["connection created", "connection closed", "gateway connection"];
 

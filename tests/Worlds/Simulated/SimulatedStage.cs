@@ -39,6 +39,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
         (Seed, _random) = (seed, Draws.For(seed, nameof(SimulatedStage)));
         if (pool is not null)
         {
+            SimulatedCommands.Prepare();
             pool.Clear();
             Chance.Seeded = Draws.For(seed, nameof(Chance));
             PayloadCipher.Stretching = 1;

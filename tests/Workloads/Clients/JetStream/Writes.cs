@@ -22,8 +22,12 @@ internal static class Writes
     public static void CheckRefusal(this Ledger ledger, Message message, ApiAnswer answer, params int[] expected)
     {
         // A full disk is a fault that any stream may meet. The write after the faults shows that it has passed.
-        var isDiskFull = $"{answer["error"]?["description"]}".StartsWith("no space left", StringComparison.Ordinal);
-        if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !expected.Contains(answer.Error))
+        var description = $"{answer["error"]?["description"]}";
+        var isDiskFull = description.StartsWith("no space left", StringComparison.Ordinal);
+
+        // A moment later the publish would find no responders.
+        var isBeingDeleted = description == "stream is being deleted";
+        if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !isBeingDeleted && !expected.Contains(answer.Error))
         {
             ledger.Report($"publish: is refused without a reason, with {answer.Error}", $"{message} gets {answer}", message);
         }

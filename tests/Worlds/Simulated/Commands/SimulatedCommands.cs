@@ -21,6 +21,9 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
 
     private readonly SharedFiles _files = new();
 
+    /// <summary>Builds what all worlds share. That queues work on the pool, which the first world that needed it would have as events of its own.</summary>
+    public static void Prepare() => _ = Serializers.Value;
+
     /// <summary>Path of a file or folder that commands may write.</summary>
     public string PathOf(string name) => $"{_files.Root}/{name}";
 

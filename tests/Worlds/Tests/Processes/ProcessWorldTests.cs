@@ -14,9 +14,9 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
     private const int LongWorlds = 8;
 
     /// <summary>
-    /// A run on processes cannot be repeated, so a rare fault would fail CI at random. Short worlds have one workload for each protocol; long ones all.
+    /// A run on processes cannot be repeated, so a rare fault would fail CI at random. Short worlds have the plainest workloads, and long ones all.
     /// </summary>
-    private static readonly string[] Basics = ["Backups", "Channels", "EventLog", "MqttDevices", "Nemesis"];
+    private static readonly string[] Basics = ["Backups", "EventLog", "Health", "Nemesis"];
 
     public static TheoryData<int> Offsets => [.. Enumerable.Range(0, LongWorlds)];
 
