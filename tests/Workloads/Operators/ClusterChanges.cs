@@ -186,7 +186,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         }
         else if (hadStopped)
         {
-            World.Ledger.Report("command: cluster add takes back a removal for which the server has already stopped", $"{server} at {asked}");
+            // The server stays away, and the operator's next step would cost the majority.
+            World.Abandon("command: cluster add takes back a removal for which the server has already stopped", $"{server} at {asked}", World.Now);
         }
 
         return isGone;

@@ -29,7 +29,8 @@ internal static class Writes
         var isBeingDeleted = description == "stream is being deleted";
         if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !isBeingDeleted && !expected.Contains(answer.Error))
         {
-            ledger.Report($"publish: is refused without a reason, with {answer.Error}", $"{message} gets {answer}", message);
+            var words = string.Join(' ', description.Split(' ').Take(6));
+            ledger.Report($"publish: is refused without a reason, with {answer.Error} {words}", $"{message} gets {answer}", message);
         }
     }
 }
