@@ -496,10 +496,11 @@ lines_by_folder() {
       count = split(substr($0, length(root) + 4), parts, "/")
       depth = parts[1] ~ /^Grains/ ? 2 : 3
       top = parts[1]
+      is_generated = $0 ~ /\/obj\//
       folder = top
       for (i = 2; i <= depth && i < count; i++) folder = folder "/" parts[i]
     }
-    /^DA:/ { for (i = split(folder " " top "/** **", names, " "); i > 0; i--) { all[names[i]]++; hit[names[i]] += $3 > 0 } }
+    /^DA:/ && !is_generated { for (i = split(folder " " top "/** **", names, " "); i > 0; i--) { all[names[i]]++; hit[names[i]] += $3 > 0 } }
     END { for (name in all) printf "%-40s %6d of %6d %3.0f %%\n", name, hit[name], all[name], 100 * hit[name] / all[name] }' "$1" | LC_ALL=C sort
 }
 
