@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Embedded;
@@ -160,6 +161,9 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         services.Replace(ServiceDescriptor.Singleton(_network));
         services.AddSingleton<IReplicaScheduler>(this);
         services.Replace(ServiceDescriptor.Singleton<ILoggerProvider>(_ => new ServerLoggerProvider(options.Logging, _ => this, _time)));
+
+        // The real use of the processor would change the length of /varz from run to run. On a clock that stands, it is never measured.
+        services.Replace(ServiceDescriptor.Singleton(new CpuUsage(new VirtualTime(new VirtualClock(_machine.Stage.Loop, default, rate: 0), Process))));
 
         // A moment later, so that the log has the reason.
         services.Replace(ServiceDescriptor.Singleton<ProcessExit>(_ => Process.Schedule(TimeSpan.FromMilliseconds(20), () => Die(_lastLine))));
