@@ -1,7 +1,7 @@
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
-using Bayou.Silo.Backups;
-using Bayou.Silo.Migration;
+using Bayou.Silo.BackupPlaces;
+using Bayou.Silo.StoreCommands;
 
 namespace Bayou.Silo;
 

@@ -2,8 +2,8 @@ using Bayou.Hosting.Configuration;
 using Bayou.Postgres;
 using Bayou.Silo;
 using Bayou.Silo.Administration;
-using Bayou.Silo.Migration;
 using Bayou.Silo.Signals;
+using Bayou.Silo.StoreCommands;
 using Microsoft.Extensions.Hosting.WindowsServices;
 
 // "help" and "version" also work as words, as in nats-server.

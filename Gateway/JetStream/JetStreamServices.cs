@@ -1,6 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.JetStream.Forwarding;
+using Bayou.Gateway.JetStream.LeafOutboxes;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.SuperClusters;

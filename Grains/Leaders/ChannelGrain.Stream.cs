@@ -2,12 +2,12 @@ using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
-using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.MirrorsAndSources;
 using Bayou.Grains.Streams;
 using Bayou.Storage.Subjects;
 

@@ -1,6 +1,6 @@
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
-using Bayou.Postgres.Migration;
+using Bayou.Postgres.Importing;
 using Bayou.Storage;
 using Bayou.Storage.Postgres;
 using Npgsql;

@@ -4,7 +4,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;
 using Bayou.Hosting.Stores;
 using Bayou.Import;
-using Bayou.Postgres.Migration;
+using Bayou.Postgres.Importing;
 using Bayou.Storage;
 using Bayou.Storage.Postgres;
 using Microsoft.AspNetCore.Builder;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
-using Bayou.Silo.Backups;
+using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 using NATS.Client.Core;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
-using Bayou.Silo.Backups;
+using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Bayou.Grains.Backups;
 using Bayou.Records;
-using Bayou.Silo.Backups;
+using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;

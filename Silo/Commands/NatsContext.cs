@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Bayou.Import.Live;
+using Bayou.Import.RunningServer;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;

@@ -1,9 +1,9 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;

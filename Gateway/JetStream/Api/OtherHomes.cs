@@ -1,5 +1,5 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.JetStream.Remote;
+using Bayou.Gateway.JetStream.LiveMigration;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Grains.Interfaces.Identity;

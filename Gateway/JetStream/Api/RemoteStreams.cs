@@ -1,6 +1,7 @@
 using System.Text;
+using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.LiveMigration;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.JetStream.Remote;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Grains.Interfaces.Identity;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Migration;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Import.JetStream;

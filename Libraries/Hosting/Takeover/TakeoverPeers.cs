@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Hosting.Clustering;
 

@@ -1,6 +1,6 @@
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Snapshots;
+using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Migration;
 using Bayou.Import.JetStream;
 using Bayou.Records.Encryption;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Hosting.Takeover;
 using Bayou.Import;

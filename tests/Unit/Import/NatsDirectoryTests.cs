@@ -1,4 +1,4 @@
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Import;
 using Bayou.Import.Blocks;
 using CsCheck;

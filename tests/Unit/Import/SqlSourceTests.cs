@@ -1,5 +1,5 @@
 using Bayou.Import;
-using Bayou.Postgres.Migration;
+using Bayou.Postgres.Importing;
 using Bayou.TestKit;
 using Npgsql;
 using Xunit;

@@ -2,7 +2,7 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Bayou.Silo.Backups;
+using Bayou.Silo.BackupPlaces;
 using Bayou.TestKit;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,4 +1,4 @@
-using Bayou.Silo.Migration;
+using Bayou.Silo.StoreCommands;
 using Xunit;
 
 namespace Bayou.Unit.Silo;

@@ -8,7 +8,7 @@ using Bayou.Hosting.Configuration.Schema;
 using Bayou.Load.Scenarios;
 using Bayou.Load.Verbs;
 using Bayou.Silo.Administration;
-using Bayou.Silo.Migration;
+using Bayou.Silo.StoreCommands;
 using Bayou.Unit.Gateway.Administration;
 using Bayou.Unit.Tidy;
 using Xunit;

@@ -19,7 +19,7 @@ public sealed partial class PageFigureTests
         { "docs/programs/delivery.md", "the last {0} guids", "Grains/Channels/RecentMessages.cs", "MaxCount" },
         { "docs/programs/delivery.md", "With {0} messages waiting", "Grains/Consumers/FailedDeliveries.cs", "MaxWaiting" },
         { "docs/reference/commands.md", "{0} such gaps", "Grains/Leaders/ChannelGrain.Operator.cs", "MaxDeletedRanges" },
-        { "docs/migrate/live-copy.md", "more than {0} in a row", "Grains/Mirroring/ChannelCopy.cs", "MaxSkipped" },
+        { "docs/migrate/live-copy.md", "more than {0} in a row", "Grains/LiveMigration/ChannelCopy.cs", "MaxSkipped" },
     };
 
     [Theory]

@@ -1,6 +1,6 @@
 using System.Text;
-using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Import.Blocks;
 using Xunit;

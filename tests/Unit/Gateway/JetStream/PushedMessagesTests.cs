@@ -1,6 +1,6 @@
 using System.Text;
+using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.JetStream.Remote;
 using Bayou.Grains.Interfaces.Streams;
 using Xunit;
 

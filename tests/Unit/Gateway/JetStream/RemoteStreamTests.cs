@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway.JetStream.Forwarding;
+using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.LeafOutboxes;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.JetStream.Remote;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Microsoft.Extensions.Time.Testing;

@@ -5,7 +5,7 @@ using Bayou.Hosting.Silos;
 using Bayou.Hosting.Stores;
 using Bayou.Silo;
 using Bayou.Silo.Administration;
-using Bayou.Silo.Migration;
+using Bayou.Silo.StoreCommands;
 using Bayou.Simulation.Engine;
 using Bayou.Workloads.Stages;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
 using Bayou.Grains.Backups;
-using Bayou.Silo.Backups;
+using Bayou.Silo.BackupPlaces;
 using Bayou.Simulation.Engine;
 
 namespace Bayou.Worlds.Simulated.Commands;

@@ -1,0 +1,61 @@
+using System.Text;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.ExternalOrigins;
+
+/// <summary>Lets this server act like a client of one of its accounts, which reaches what the account imports and what its leaves offer.</summary>
+/// <param name="router">The account's present router: an account may be deleted and created again.</param>
+internal sealed class AccountLine(Func<(SubjectRouter Router, InternalPublishers Publishers)> router) : INatsLine
+{
+    public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler)
+    {
+        var listener = new Listener(handler);
+        listener.Subscription = router().Router.SubscribeWithImports(Encode(subject), listener);
+        return Task.FromResult<IAsyncDisposable>(listener);
+    }
+
+    public Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers)
+    {
+        var (publishers, target) = (router().Publishers, Encode(subject));
+        var publisher = publishers.Rent();
+        var outcome = publisher.Publish(new PublishedMessage
+        {
+            Subject = target,
+            ReplyTo = Encoding.UTF8.GetBytes(replyTo ?? ""),
+            Headers = headers is [] ? [] : HeaderBlock.Rewrite([], string.Concat(headers.Select(static header => $"{header.Name}: {header.Value}\r\n"))),
+            Payload = payload,
+        });
+        publisher.Flush();
+        publishers.Return(publisher);
+        return Task.FromResult(outcome.ReceiverCount > 0);
+    }
+
+    /// <summary>Parts of a subject come from a stream's owner and from the other side, and no parser of this server has seen them.</summary>
+    private static byte[] Encode(string subject) =>
+        Encoding.UTF8.GetBytes(subject) is { Length: <= 3000 } bytes && SubjectRules.IsValid(bytes) && !subject.AsSpan().ContainsAny(" \t\r\n")
+            ? bytes
+            : throw new IOException("a subject of the origin is not valid, or too long");
+
+    private sealed class Listener(Action<LineMessage> handler) : IInternalSubscriber, IAsyncDisposable
+    {
+        public IDisposable? Subscription { get; set; }
+
+        public bool IsReceiver => true;
+
+        public void OnMessage(in PublishedMessage message) =>
+            handler(new LineMessage(message.ShownSubject.ToArray(), message.ReplyTo.ToArray(), message.Headers.ToArray(), message.Payload.ToArray()));
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush: each message is handed over on arrival.
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            Subscription?.Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

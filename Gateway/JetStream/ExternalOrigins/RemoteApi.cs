@@ -1,0 +1,125 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.ExternalOrigins;
+
+/// <summary>A client of the API of another JetStream. Any thread.</summary>
+/// <param name="line">Carries requests and answers.</param>
+/// <param name="prefix">Stands in for <c>$JS.API</c>.</param>
+/// <param name="inboxes">The prefix of the subjects for answers.</param>
+/// <param name="time">The clock for timeouts.</param>
+internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, TimeProvider time) : IAsyncDisposable
+{
+    /// <summary>A clustered nats-server takes four seconds to find that a stream of a list does not answer.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private readonly string _inbox = $"{inboxes}.{NewName()}.";
+    private readonly ConcurrentDictionary<string, TaskCompletionSource<LineMessage>> _waiting = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
+    private Task<IAsyncDisposable>? _subscription;
+    private long _count;
+
+    public INatsLine Line => line;
+
+    public TimeProvider Time => time;
+
+    public static string NewName() => Chance.SecretHex(16);
+
+    /// <summary>Reads a configuration, without the fields that are unknown here.</summary>
+    /// <exception cref="IOException">The JSON is no such configuration.</exception>
+    public static T Read<T>(JsonElement config)
+        where T : class, new() =>
+        config.ValueKind == JsonValueKind.Object && ApiJson.TryRead<T>(Encoding.UTF8.GetBytes(config.GetRawText()), out var read)
+            ? read
+            : throw new IOException("the other side sent a configuration that cannot be read");
+
+    /// <summary>Returns an answer that is no refusal.</summary>
+    /// <exception cref="IOException">The answer is a refusal.</exception>
+    public static T Require<T>(T answer)
+        where T : RemoteAnswer => answer.Error is { } error ? throw new IOException($"{error.Description} ({error.ErrorCode})") : answer;
+
+    /// <summary>Sends a request such as <c>STREAM.INFO.ORDERS</c>, and returns its answer, which may be a refusal.</summary>
+    /// <exception cref="UnansweredException">There is no answer.</exception>
+    /// <exception cref="IOException">The answer is not one of the API.</exception>
+    public async Task<T> AskAsync<T>(string request, string body, CancellationToken end, params (string Name, string Value)[] headers)
+        where T : RemoteAnswer, new()
+    {
+        await ListenAsync();
+        var (inbox, answered) = (NextInbox(), new TaskCompletionSource<LineMessage>(TaskCreationOptions.RunContinuationsAsynchronously));
+        _waiting[inbox] = answered;
+        try
+        {
+            var isSent = await line.PublishAsync($"{prefix}.{request}", inbox, Encoding.UTF8.GetBytes(body), headers);
+            var answer = isSent ? await answered.Task.WaitAsync(Timeout, time, end) : default;
+            return !isSent || HeaderBlock.HasStatus(answer.Headers) ? throw new UnansweredException($"no responders on {Show(request)}")
+                : ApiJson.TryRead<T>(answer.Payload, out var read) ? read
+                : throw new IOException($"the answer on {Show(request)} is not one of JetStream");
+        }
+        catch (TimeoutException exception)
+        {
+            throw new UnansweredException($"no answer on {Show(request)} within {Timeout.TotalSeconds} seconds", exception);
+        }
+        finally
+        {
+            _waiting.TryRemove(inbox, out _);
+        }
+    }
+
+    /// <summary>Sends a request whose answer does not matter.</summary>
+    public Task TellAsync(string request) => line.PublishAsync($"{prefix}.{request}", NextInbox(), []);
+
+    /// <summary>Creates a consumer, or changes it. The subjects are those that nats-server uses, so that the same permissions do.</summary>
+    public Task<RemoteConsumer> PutConsumerAsync(string stream, ConsumerConfig config, CancellationToken end)
+    {
+        var request = config.FilterSubject is { } filter ? $"CONSUMER.CREATE.{stream}.{config.GivenName}.{filter}"
+            : config.DurableName is { } name ? $"CONSUMER.CREATE.{stream}.{name}"
+            : $"CONSUMER.CREATE.{stream}";
+        var body = $$"""{"stream_name":"{{JsonEncodedText.Encode(stream)}}","config":{{Encoding.UTF8.GetString(ApiJson.Write(config))}}}""";
+        return AskAsync<RemoteConsumer>(request, body, end, config.Sourcing ? [("Nats-Required-Api-Level", "4")] : []);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_subscription is { IsCompletedSuccessfully: true } subscribed)
+        {
+            await (await subscribed).DisposeAsync();
+        }
+    }
+
+    /// <summary>A subject without the name of a consumer, which changes with each try: the same trouble is logged once.</summary>
+    private string Show(string request) => $"{prefix}.{string.Join('.', request.Split('.').Take(request.StartsWith('C') ? 3 : int.MaxValue))}";
+
+    private string NextInbox() => _inbox + Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture);
+
+    private Task<IAsyncDisposable> ListenAsync()
+    {
+        lock (_gate)
+        {
+            return _subscription ??= line.SubscribeAsync(
+                _inbox + "*", answer => _waiting.GetValueOrDefault(Encoding.UTF8.GetString(answer.Subject))?.TrySetResult(answer));
+        }
+    }
+}
+
+/// <summary>A request to another JetStream found no responder, or got no answer in time.</summary>
+public sealed class UnansweredException : IOException
+{
+    public UnansweredException()
+    {
+    }
+
+    public UnansweredException(string message)
+        : base(message)
+    {
+    }
+
+    public UnansweredException(string message, Exception innerException)
+        : base(message, innerException)
+    {
+    }
+}

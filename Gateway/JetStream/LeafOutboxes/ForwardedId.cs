@@ -1,0 +1,32 @@
+using System.Globalization;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>
+/// The id by which a hub recognises a message that is forwarded again: <c>outbox.sequence.timestamp</c>. The time keeps sites apart that began with copies of
+/// one disk. A publisher's own id stays, and this one then goes into a header of its own.
+/// </summary>
+internal static class ForwardedId
+{
+    public static string Of(long outbox, StoredMessage message) =>
+        string.Create(CultureInfo.InvariantCulture, $"{outbox:x}.{message.Sequence}.{message.Timestamp:x}");
+
+    /// <summary>The headers with which a message goes to the hub. Its expectations were about the outbox, which has judged them.</summary>
+    public static byte[] Add(long outbox, StoredMessage message)
+    {
+        var name = HeaderBlock.Find(message.Headers, "Nats-Msg-Id"u8).IsEmpty ? "Nats-Msg-Id" : "Bayou-Forwarded";
+        return HeaderBlock.Rewrite(message.Headers, $"{name}: {Of(outbox, message)}\r\n", $"{name}:", "Bayou-Forwarded:", "Nats-Expected-");
+    }
+
+    /// <summary>The id among the headers of a message that the hub has stored; null for none.</summary>
+    public static string? Find(ReadOnlySpan<byte> headers) =>
+        HeaderBlock.FindText(headers, "Bayou-Forwarded"u8) ?? HeaderBlock.FindText(headers, "Nats-Msg-Id"u8);
+
+    /// <summary>The sequence that an id names in this outbox; 0 for any other id.</summary>
+    public static ulong SequenceIn(long outbox, string? id) =>
+        id?.Split('.') is [var own, var number, _] && own == outbox.ToString("x", CultureInfo.InvariantCulture)
+        && ulong.TryParse(number, CultureInfo.InvariantCulture, out var sequence)
+            ? sequence
+            : 0;
+}

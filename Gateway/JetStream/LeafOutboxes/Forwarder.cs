@@ -1,0 +1,170 @@
+using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>
+/// Publishes the messages of an outbox at the hub, and removes those that a stream there has acknowledged. They go in bursts, each after the last is
+/// stored. After any failure the next burst is one message, so that none overtakes a message that the hub goes on refusing. Two servers that forward at once
+/// do no harm: each sends in order, and the ids keep repetitions out. One caller at a time.
+/// </summary>
+/// <param name="outbox">The stream.</param>
+/// <param name="maxInFlight">The longest burst.</param>
+/// <param name="time">The clock for timeouts.</param>
+/// <param name="show">Gets the reason why the next message is not stored at the hub, or null once it is.</param>
+internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider time, Action<HubLine, string?> show)
+{
+    /// <summary>The wait for the next ack, before and after the hub has shown that it has read the burst.</summary>
+    private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan LongestSearch = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>For so long the hub's duplicate window is trusted, which is two minutes by default.</summary>
+    private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(20);
+
+    private readonly AccountLine _line = new(() => (outbox.Api.Router, outbox.Api.Replies));
+    private readonly HubAcks _acks = new(time);
+
+    /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
+    private ulong _searchedTo;
+    private ulong _lastSent;
+
+    /// <summary>Messages that the hub may have without an ack were first sent after this time; null if that is not known.</summary>
+    private long? _sentSince;
+
+    /// <summary>Forwards until <paramref name="end"/> is cancelled.</summary>
+    /// <exception cref="IOException">The outbox has been deleted.</exception>
+    public async Task RunAsync(HubLine hub, CancellationToken end)
+    {
+        await using var subscription = await _line.SubscribeAsync(_acks.Subjects, _acks.Take);
+
+        // The hub has announced its interest by the time it answers.
+        await hub.SettleAsync().WaitAsync(end);
+        await using var api = new RemoteApi(_line, $"$JS.{hub.Domain}.API", "_INBOX", time);
+        var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
+        while (true)
+        {
+            var waiting = await outbox.ReadAsync(end);
+            var (storedCount, problem) = isInDoubt && IsForgotten(hub) ? await SearchAsync(search, waiting, end) : (0, null);
+            if (storedCount == 0 && problem is null && waiting is not [] && !(isInDoubt && IsForgotten(hub)))
+            {
+                search.End();
+                (storedCount, problem) = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
+                (length, isInDoubt) = problem is null ? (Math.Min(2 * length, maxInFlight), false) : (1, true);
+            }
+
+            if (storedCount > 0)
+            {
+                var last = waiting[storedCount - 1].Sequence;
+                await outbox.RemoveAsync(last, end);
+                _acks.ForgetBefore(last + 1);
+                hub.Count(storedCount);
+            }
+
+            show(hub, problem is null ? null : $"message {waiting[storedCount].Sequence} of {outbox.Name} waits: {problem}");
+            await Task.Delay(problem is null ? TimeSpan.Zero : Pause, time, end);
+        }
+    }
+
+    /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
+    private bool IsForgotten(HubLine hub) => hub.Domain.Length > 0 && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+
+    /// <summary>
+    /// Looks for all messages that may have been sent, since the hub may have refused one and stored the next. Counts the first ones that it has. Stops after a
+    /// second, so that they are removed before the line breaks again.
+    /// </summary>
+    private async Task<(int StoredCount, string? Problem)> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
+    {
+        var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
+        try
+        {
+            var doubted = waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
+            foreach (var (place, message) in doubted.Index())
+            {
+                await (search.Knows(message) ? Task.CompletedTask : search.PrepareAsync(doubted.Skip(place), end));
+                if (await search.HasAsync(message, end))
+                {
+                    _acks.NoteStored(message.Sequence);
+                }
+                else if (_sentSince is not null && message.Sequence >= _lastSent)
+                {
+                    break;
+                }
+
+                _searchedTo = message.Sequence;
+                if (time.GetElapsedTime(begun) >= LongestSearch)
+                {
+                    isOver = false;
+                    break;
+                }
+            }
+
+            (_sentSince, _searchedTo) = isOver ? (time.GetTimestamp(), 0) : (_sentSince, _searchedTo);
+        }
+        catch (IOException exception)
+        {
+            problem = $"the hub does not say whether it has it: {exception.Message}";
+        }
+
+        var count = waiting.TakeWhile(message => _acks.IsStored(message.Sequence)).Count();
+        return (count, count < waiting.Length ? problem : null);
+    }
+
+    /// <summary>Sends a burst, and counts its first messages that are stored. The problem is that of the next one.</summary>
+    private async Task<(int StoredCount, string? Problem)> SendAsync(HubLine hub, StoredMessage[] burst, CancellationToken end)
+    {
+        _sentSince = burst[0].Sequence > _lastSent ? time.GetTimestamp() : _sentSince;
+        _acks.ForgetBefore(burst[0].Sequence);
+        _acks.Read();
+        var (sentCount, obstacle) = (0, default(string));
+        while (sentCount < burst.Length && (obstacle = Send(hub, burst[sentCount])) is null)
+        {
+            sentCount++;
+        }
+
+        hub.Flush();
+        for (var answered = 0; answered < sentCount;)
+        {
+            if (_acks.IsAnswered(burst[answered].Sequence))
+            {
+                answered++;
+            }
+            else if (!await HearAsync(hub, end))
+            {
+                break;
+            }
+        }
+
+        var first = Array.FindIndex(burst, message => !_acks.IsStored(message.Sequence));
+        return first < 0 ? (burst.Length, null)
+            : first == sentCount ? (first, obstacle)
+            : (first, _acks.FindRefusal(burst[first].Sequence) is { } error ? $"the hub says: {error.Description}" : "no stream of the hub acknowledges it");
+    }
+
+    private string? Send(HubLine hub, StoredMessage message)
+    {
+        _lastSent = Math.Max(_lastSent, message.Sequence);
+        return _acks.IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
+        {
+            Subject = message.EncodeSubject(),
+            ReplyTo = _acks.Expect(message.Sequence),
+            Headers = ForwardedId.Add(outbox.Created, message),
+            Payload = message.Payload,
+        });
+    }
+
+    /// <summary>Waits for the next acks; false if none comes. On a slow line the silence may be that of messages which are still on their way.</summary>
+    private async Task<bool> HearAsync(HubLine hub, CancellationToken end)
+    {
+        if (await _acks.ReadAsync(AckWait, end))
+        {
+            return true;
+        }
+
+        await hub.SettleAsync().WaitAsync(end);
+        return await _acks.ReadAsync(AckWait, end);
+    }
+}

@@ -1,0 +1,126 @@
+using System.Text.Json.Nodes;
+using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>
+/// Looks in the hub's streams for messages whose acks were lost. A stream forgets ids after its duplicate window, and an outage may be longer. On a subject
+/// that one site has to itself the ids ascend, so a message is found by bisection. It may be missed among those of other sites, but never mistaken.
+/// </summary>
+internal sealed class HubSearch(RemoteApi api, long outbox)
+{
+    private const int MaxLookups = 32;
+
+    /// <summary>Lookups that take longer are followed by a single one: the size of an answer is not known, and all of them share one timeout.</summary>
+    private static readonly TimeSpan Quick = TimeSpan.FromSeconds(1);
+
+    /// <summary>The sequence of the last message that was found in each stream. Later messages of the outbox follow it.</summary>
+    private readonly Dictionary<string, ulong> _found = new(StringComparer.Ordinal);
+
+    /// <summary>The stream of each subject that was looked up, and its last message. They hold for as long as nothing is sent.</summary>
+    private readonly Dictionary<string, (string? Stream, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
+
+    private int _lookupCount = 1;
+
+    /// <summary>Looks up the subjects of the first messages at once, as many as the line has brought back quickly.</summary>
+    /// <exception cref="IOException">The hub cannot say now.</exception>
+    public async Task PrepareAsync(IEnumerable<StoredMessage> messages, CancellationToken end)
+    {
+        var (begun, count) = (api.Time.GetTimestamp(), _lookupCount);
+        var lookups = messages.Where(message => !Knows(message)).Select(static message => message.Subject).Distinct(StringComparer.Ordinal).Take(count)
+            .ToDictionary(static subject => subject, subject => LookUpAsync(subject, end), StringComparer.Ordinal);
+        _lookupCount = 1;
+        await ((Task)Task.WhenAll(lookups.Values)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var (subject, lookup) in lookups.OrderBy(static one => !one.Value.IsCompletedSuccessfully))
+        {
+            // Those that have failed come last, so that the others are kept.
+            _subjects[subject] = await lookup;
+        }
+
+        _lookupCount = api.Time.GetElapsedTime(begun) < Quick ? Math.Min(2 * count, MaxLookups) : 1;
+    }
+
+    public bool Knows(StoredMessage message) => _subjects.ContainsKey(message.Subject);
+
+    /// <summary>Forgets what was looked up, because messages are sent again.</summary>
+    public void End() => _subjects.Clear();
+
+    /// <summary>Whether the hub is sure to have a message; false also if it may not be asked. Call in the order of the outbox.</summary>
+    /// <exception cref="IOException">The hub cannot say now.</exception>
+    public async Task<bool> HasAsync(StoredMessage message, CancellationToken end)
+    {
+        await (Knows(message) ? Task.CompletedTask : PrepareAsync([message], end));
+        if (_subjects[message.Subject] is not ({ } stream, { } last))
+        {
+            return false;
+        }
+
+        var (wanted, low, high) = (ForwardedId.Of(outbox, message), _found.GetValueOrDefault(stream) + 1, ulong.MaxValue);
+
+        // The subject ends before the message, or with one of another site, behind which nothing can be found.
+        if (last.Id != wanted && ForwardedId.SequenceIn(outbox, last.Id) <= message.Sequence)
+        {
+            return false;
+        }
+
+        if (low > 1 && last.Id != wanted && await ReadAsync(stream, message.Subject, low, end) is { } next && next.Id == wanted)
+        {
+            _found[stream] = next.Sequence;
+            return true;
+        }
+
+        StoredId? probe = last;
+        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await ReadAsync(stream, message.Subject, from, end))
+        {
+            if (id == wanted)
+            {
+                _found[stream] = sequence;
+                return true;
+            }
+
+            (low, high) = ForwardedId.SequenceIn(outbox, id) > message.Sequence ? (low, from - 1) : (sequence + 1, high);
+            if (low > high)
+            {
+                break;
+            }
+
+            from = low + ((high - low) / 2);
+        }
+
+        return false;
+    }
+
+    private async Task<(string? Stream, StoredId? Last)> LookUpAsync(string subject, CancellationToken end) =>
+        await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { Streams: [var stream, ..] }
+            ? (stream, await ReadAsync(stream, subject, from: null, end))
+            : default;
+
+    /// <summary>The first message of a subject from a sequence on; without one, the last.</summary>
+    private async Task<StoredId?> ReadAsync(string stream, string subject, ulong? from, CancellationToken end)
+    {
+        JsonObject request = from is null ? new() { ["last_by_subj"] = subject } : new() { ["seq"] = from, ["next_by_subj"] = subject };
+        return (await AskAsync<RemoteGet>($"STREAM.MSG.GET.{stream}", request, end))?.Message is { Sequence: > 0 } found
+            ? new StoredId(found.Sequence, ForwardedId.Find(found.Headers))
+            : null;
+    }
+
+    /// <summary>Null if the request is not permitted, or is refused for good.</summary>
+    private async Task<T?> AskAsync<T>(string request, JsonObject body, CancellationToken end)
+        where T : RemoteAnswer, new()
+    {
+        try
+        {
+            var answer = await api.AskAsync<T>(request, body.ToJsonString(), end);
+            var isPassing = answer.Error?.ErrorCode is { } code && (code == ApiErrors.ClusterNotAvail.ErrorCode || code == ApiErrors.StreamStopped.ErrorCode);
+            return answer.Error is null || isPassing ? RemoteApi.Require(answer) : null;
+        }
+        catch (UnansweredException exception) when (exception.InnerException is not TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private readonly record struct StoredId(ulong Sequence, string? Id);
+}

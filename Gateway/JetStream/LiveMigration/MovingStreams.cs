@@ -1,0 +1,139 @@
+using System.Text;
+using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.LiveMigration;
+
+/// <summary>Creates the streams of one account that move in from the old server, and opens them. Both meet the rules for a client's streams.</summary>
+internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains, TimeProvider time)
+{
+    /// <exception cref="IOException">The JSON is no configuration.</exception>
+    public static StreamConfig ReadStream(string json) =>
+        ApiJson.TryRead<StreamConfig>(Encoding.UTF8.GetBytes(json), out var config) ? config : throw new IOException("its configuration cannot be read");
+
+    /// <exception cref="IOException">The consumer has a setting that would be lost.</exception>
+    public static ConsumerConfig ReadConsumer(RemoteConsumer consumer) =>
+        RequestBodies.Check<ConsumerConfig>(Encoding.UTF8.GetBytes(consumer.Config.GetRawText()), isStrict: true) is { } error
+            ? throw new IOException($"consumer {consumer.Name}: {error.Description}")
+            : RemoteApi.Read<ConsumerConfig>(consumer.Config);
+
+    /// <inheritdoc cref="IOldAccount.PutCopyAsync"/>
+    public async Task<string?> PutAsync(OldStream old, bool dryRun)
+    {
+        if (ReadStream(old.Config).Metadata?.ContainsKey(ChannelMetadataKeys.Copying) == true)
+        {
+            return "the stream is a copy there too: mirror.servers may name this server";
+        }
+
+        var (config, problem) = await SettleAsync(old.Config);
+        var known = await streams.Account.FindAsync(old.Name);
+        if (problem is not null || dryRun || known is { IsMovingIn: false })
+        {
+            return problem;
+        }
+
+        var marked = new Dictionary<string, string>(config.Metadata ?? new Dictionary<string, string>(), StringComparer.Ordinal)
+        {
+            [ChannelMetadataKeys.Copying] = "on",
+        };
+        var copy = SettingsCodec.ToSettings(config with { Metadata = marked }, known?.Channel ?? ChannelMetadataKeys.ChannelOf(config), old.Created).ForMove();
+        return known?.Config.AsSpan().SequenceEqual(copy.Config) == true ? null
+            : (await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins)
+                ?? await streams.FinishAsync(await (known is null ? streams.Account.CreateAsync(copy) : streams.Account.UpdateAsync(copy))))?.Description;
+    }
+
+    /// <inheritdoc cref="IOtherHomes.CheckAsync"/>
+    public async Task<string?> CheckAsync(StreamSettings stream) =>
+        (await SettleAsync(Encoding.UTF8.GetString(ApiJson.Write(SettingsCodec.ConfigOf(stream))))).Problem;
+
+    /// <summary>A consumer of the old server, beginning behind what it has acknowledged there.</summary>
+    public ConsumerSettings ToSettings(OldStream stream, RemoteConsumer consumer, ConsumerConfig config)
+    {
+        config = config with { Name = config.Name ?? config.DurableName };
+        var settings = SettingsCodec.ToSettings(config, consumer.Name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created)) with
+        {
+            TakesOver = string.Empty,
+            IsVolatile = false,
+        };
+
+        // Some versions show no position before the first delivery, and no floor before the first ack. The last message must not be chosen
+        // again, which would pass over those that have come since.
+        var done = consumer.AckPendingCount == 0 ? consumer.Delivered : consumer.AckFloor;
+        return (done.Stream, settings.Start) switch
+        {
+            (0, ConsumerStart.New) => settings with { Start = ConsumerStart.Time, StartTime = settings.Created },
+            (0, ConsumerStart.Time or ConsumerStart.Sequence) => settings,
+            _ => settings with { Start = ConsumerStart.Sequence, StartAfter = done.Stream, StartDeliveries = done.Consumer },
+        };
+    }
+
+    /// <inheritdoc cref="IRemoteStreams.FinishMoveAsync"/>
+    public async Task<string?> FinishAsync(StreamSettings copy, StreamHandover handover, bool dryRun)
+    {
+        var (config, problem) = await SettleAsync(handover.Config ?? Encoding.UTF8.GetString(ApiJson.Write(SettingsCodec.ConfigOf(copy))));
+        if (problem is not null || dryRun)
+        {
+            return problem;
+        }
+
+        // Consumers come first: with its own retention the stream would drop what none of them wants.
+        var grain = () => grains.GetStream(copy.Channel);
+        var known = handover.Consumers is [] ? [] : await streams.ReadConsumersAsync(copy, name: null);
+        foreach (var consumer in handover.Consumers)
+        {
+            if (known.ContainsKey(consumer.Name))
+            {
+                // An earlier try has left it, and the old server may have got further since.
+                await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(consumer.Name));
+            }
+
+            if (await LeaderCalls.RetryAsync(time, () => grain().PutConsumerAsync(consumer, ConsumerIntent.Create)) is var change
+                && change?.Outcome != ConsumerOutcome.Done)
+            {
+                var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
+                return $"consumer {consumer.Name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}";
+            }
+        }
+
+        if (handover.Sources is not [])
+        {
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(handover.Sources));
+        }
+
+        var own = SettingsCodec.ToSettings(config, copy.Channel, copy.Created) with { FirstSequence = 0, IsPromoted = config.Mirror is null };
+        if (await streams.FinishAsync(await streams.Account.UpdateAsync(OwnWindow.Write(own, isOwn: null))) is { } error)
+        {
+            return error.Description;
+        }
+
+        // Answered when the stream takes publishes.
+        await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(FollowsChange: true)));
+        return null;
+    }
+
+    private async Task<(StreamConfig Config, string? Problem)> SettleAsync(string json)
+    {
+        var given = ReadStream(json);
+        if (!streams.Account.AreAllowed)
+        {
+            return (given, "the account has no JetStream on this server");
+        }
+
+        // Updates can give a stream what a new one must not have: a seal, and the flag that a promoted mirror keeps.
+        var requested = given with
+        {
+            Sealed = false,
+            MirrorDirect = given is { MirrorDirect: true, Mirror: not null },
+            Metadata = given.Metadata?.Where(static pair => pair.Key != ChannelMetadataKeys.Copying).ToDictionary(StringComparer.Ordinal),
+        };
+        var former = requested with { Subjects = [.. requested.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
+        var (config, error) = await streams.SettleAsync(given.Name, requested, former);
+        error = RequestBodies.Check<StreamConfig>(Encoding.UTF8.GetBytes(json), isStrict: true) ?? error;
+        return (config with { Sealed = given.Sealed }, error?.Description);
+    }
+}

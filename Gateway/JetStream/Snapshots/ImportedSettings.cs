@@ -1,0 +1,116 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.JetStream;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.Snapshots;
+
+/// <summary>
+/// Turns the settings in nats-server's files into those of a stream or a consumer. They pass the rules that a client's request passes, but not the limits of
+/// the server or the account: what exists already stays, as after a restart.
+/// </summary>
+public static class ImportedSettings
+{
+    /// <param name="stream">The stream as nats-server had it.</param>
+    /// <param name="note">Takes each setting that will behave differently.</param>
+    /// <exception cref="InvalidDataException">The stream cannot be served as it is.</exception>
+    public static StreamSettings Of(NatsStream stream, Action<string> note)
+    {
+        var given = Read<StreamConfig>(stream.Description, "template_owner");
+
+        // Updates can give a stream what a new one must not have, and earlier versions took more subjects and transforms.
+        var settled = given with { Sealed = false, MirrorDirect = given is { MirrorDirect: true, Mirror: not null } };
+        var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
+        var limits = new JetStreamLimits { MaxReplicas = int.MaxValue, ClusterName = given.Placement?.Cluster };
+        var error = StreamRules.Create(stream.Name, settled, limits, out _, other => other == stream.Name ? former : null);
+        var config = StreamRules.WithDefaults(given with { MirrorDirect = settled.MirrorDirect }, limits);
+        if ((error?.Description ?? ChannelMetadataKeys.Check(config)) is { } reason)
+        {
+            throw new InvalidDataException(reason);
+        }
+
+        foreach (var difference in DifferencesOf(config))
+        {
+            note(difference);
+        }
+
+        var (key, channel) = (new ChannelKey(stream.Account, stream.Name), ChannelMetadataKeys.ChannelOf(config));
+        var settings = SettingsCodec.ToSettings(
+            config, channel.Length > 0 ? key.Beside(channel).ToString() : channel, UnixTime.ToNanoseconds(stream.Description.Created));
+        return OwnWindow.Write(settings with { Name = key.ToString(), Tags = null }, isOwn: true);
+    }
+
+    /// <summary>
+    /// Null for a consumer that a client has made for one read, and makes again, and for that of a mirror or source of the same account and
+    /// <paramref name="domain"/>, which needs none here.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The consumer cannot be served as it is.</exception>
+    public static ConsumerSettings? Of(NatsConsumer consumer, StreamSettings stream, string? domain = null)
+    {
+        var given = Read<ConsumerConfig>(consumer.Description);
+        if (given.Direct || IsOfLocalCopy(given, ChannelKey.Parse(stream.Name).Account, domain))
+        {
+            return null;
+        }
+
+        var request = new ConsumerCreateRequest { Config = given.GivenName is null ? given with { Name = consumer.Name } : given };
+        var error = ConsumerRules.Settle(
+            request, SettingsCodec.ConfigOf(stream), new Dictionary<string, ConsumerConfig>(StringComparer.Ordinal), new JetStreamLimits(), out var config);
+        if (error is not null || request.Config.GivenName != consumer.Name)
+        {
+            throw new InvalidDataException(error?.Description ?? "its settings name another consumer");
+        }
+
+        var settings = SettingsCodec.ToSettings(config, consumer.Name, stream.Name, UnixTime.ToNanoseconds(consumer.Description.Created));
+        return settings.IsVolatile ? null : settings with { TakesOver = string.Empty };
+    }
+
+    /// <summary>The stream of the same account and <paramref name="domain"/> that sources through a consumer, and its filters; null for others.</summary>
+    /// <exception cref="InvalidDataException">The consumer's settings cannot be read.</exception>
+    public static (string Stream, IReadOnlyList<string> Filters)? FindCopier(NatsConsumer consumer, string account, string? domain) =>
+        Read<ConsumerConfig>(consumer.Description) is var config && IsOfLocalCopy(config, account, domain)
+        && config.Metadata!.TryGetValue("_nats.src.stream", out var stream)
+            ? (stream, config.Filters)
+            : null;
+
+    /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
+    public static string IdOf(string server) => SubjectNames.Hash(server);
+
+    private static bool IsOfLocalCopy(ConsumerConfig config, string account, string? domain) => config.Sourcing && Array.Exists<string>(
+        ["_nats.mirror.", "_nats.src."],
+        prefix => config.Metadata?.GetValueOrDefault(prefix + "acc") == account && config.Metadata!.GetValueOrDefault(prefix + "domain") == domain);
+
+    private static IEnumerable<string> DifferencesOf(StreamConfig config)
+    {
+        if (config.Compression == Compression.S2)
+        {
+            yield return "compression applies to new messages only; those that are taken over are stored uncompressed";
+        }
+
+        if (config.Placement?.Tags is not null)
+        {
+            yield return "its replicas are placed without regard to its tags";
+        }
+    }
+
+    /// <summary>Reads settings, and refuses those of a newer nats-server: without a field that it does not know, Bayou would serve something else.</summary>
+    private static T Read<T>(Description description, string? obsolete = null)
+        where T : class, new()
+    {
+        var fields = JsonObject.Create(description.Config)!;
+        fields.Remove(obsolete ?? string.Empty);
+        var json = Encoding.UTF8.GetBytes(fields.ToJsonString());
+        return description.RequiredLevel > ServerIdentity.ApiLevel
+            ? throw new InvalidDataException(string.Create(
+                CultureInfo.InvariantCulture, $"it needs level {description.RequiredLevel} of the API, and Bayou has level {ServerIdentity.ApiLevel}"))
+            : UnknownFields.Check(typeof(T), json) is { } unknown ? throw new InvalidDataException(unknown.Description)
+            : ApiJson.TryRead<T>(json, out var config) ? config
+            : throw new InvalidDataException("one of its settings has a value that is not known");
+    }
+}

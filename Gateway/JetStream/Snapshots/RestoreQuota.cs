@@ -1,0 +1,45 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Messages;
+
+namespace Bayou.Gateway.JetStream.Snapshots;
+
+/// <summary>Bytes that the limits leave for a stream that is restored; <see cref="long.MaxValue"/> for no limit.</summary>
+/// <param name="OnServer">What is left of the server's limit.</param>
+/// <param name="InAccount">What is left of the account's limit, for each replica.</param>
+internal readonly record struct RestoreQuota(long OnServer, long InAccount)
+{
+    /// <summary>Descriptions and frames make a backup a little larger than its messages, and one of a full account must still come back.</summary>
+    private const long OverheadBytes = 1024 * 1024;
+
+    /// <summary>Bytes that the messages may count.</summary>
+    public long ForMessages => Math.Min(OnServer, InAccount);
+
+    /// <summary>Bytes of the file in which the backup waits until it is complete.</summary>
+    public long ForUpload => Math.Min(OnServer, long.CreateSaturating((Int128)InAccount + (InAccount / 8) + OverheadBytes));
+
+    /// <summary>The error for a backup that does not fit, which names the narrower limit.</summary>
+    public ApiError ErrorOf(StreamConfig config) => InAccount <= OnServer ? ApiErrors.AccountResourcesExceeded
+        : config.Storage == StorageType.Memory ? ApiErrors.MemoryResourcesExceeded
+        : ApiErrors.StorageResourcesExceeded;
+
+    /// <summary>The room that is left beside other restores, which have taken so many bytes.</summary>
+    public RestoreQuota Without(long bytes) => new(Less(OnServer, bytes), Less(InAccount, bytes));
+
+    /// <param name="config">The stream.</param>
+    /// <param name="serverLimit">The server's limit for such streams; null for none.</param>
+    /// <param name="serverBytes">Bytes that the server stores.</param>
+    /// <param name="limits">The account's limits for the stream; null for none.</param>
+    /// <param name="usages">What the account stores.</param>
+    public static RestoreQuota Of(StreamConfig config, long? serverLimit, long serverBytes, StorageLimits? limits, IEnumerable<AccountUsage> usages)
+    {
+        var quota = limits?.ToQuota(config.Storage == StorageType.Memory) ?? new();
+        var counted = usages.Where(usage => quota.Covers(usage, config.Replicas));
+        var inAccount = quota.MaxBytes is not { } max ? long.MaxValue
+            : quota.IsOfTier ? Less(max, counted.Sum(static usage => usage.Bytes))
+            : Less(max, counted.Sum(static usage => usage.Bytes * usage.Replicas)) / Math.Max(1, config.Replicas);
+        return new(Less(serverLimit ?? long.MaxValue, serverBytes), inAccount);
+    }
+
+    private static long Less(long room, long bytes) => room == long.MaxValue ? room : Math.Max(0, room - bytes);
+}

@@ -1,0 +1,116 @@
+using System.Formats.Tar;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
+
+namespace Bayou.Gateway.JetStream.Snapshots;
+
+/// <summary>
+/// Writes a stream's backup in nats-server's format: the files of its store, packed by tar and framed as <see cref="S2Format"/>. The caller keeps draining the
+/// output, so that only one message file is in memory.
+/// </summary>
+internal sealed class StreamBackupWriter : IDisposable
+{
+    /// <summary>Size at which a message file is closed.</summary>
+    private const int TargetBytes = 4 * 1024 * 1024;
+
+    private readonly string _stream;
+    private readonly bool _keepsAcknowledged;
+    private readonly MemoryStream _files = new();
+    private readonly TarWriter _tar;
+    private readonly MemoryStream _block = new();
+    private int _blockCount = 1;
+    private int _idsCount;
+    private HighwayHash _hash;
+
+    public StreamBackupWriter(StreamInfo stream)
+    {
+        _stream = stream.Config.Name;
+        _keepsAcknowledged = stream.Config.Retention == RetentionPolicy.Limits;
+        _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
+        _hash = BlockRecord.HashOf(_stream, _blockCount);
+        Output.Write(S2Format.Start);
+        AddDescription("", _stream, HeadOf(stream.Created), ApiJson.Write(stream.Config with { IsShown = false }));
+    }
+
+    /// <summary>Output of the writer.</summary>
+    public MemoryStream Output { get; } = new();
+
+    public void Add(StoredMessage message)
+    {
+        NatsBlockFormat.Write(_block, message, _hash);
+        if (_block.Length >= TargetBytes)
+        {
+            EndBlock();
+        }
+    }
+
+    /// <summary>Ends the messages. If the stream's last message is gone, an erased record keeps its sequence.</summary>
+    public void EndMessages(ulong last, long lastTime, bool isLastThere)
+    {
+        if (!isLastThere && last > 0)
+        {
+            NatsBlockFormat.WriteErased(_block, last, lastTime, _hash);
+        }
+
+        if (_block.Length > 0)
+        {
+            EndBlock();
+        }
+    }
+
+    public void Add(ConsumerInfo consumer)
+    {
+        var folder = $"obs/{consumer.Name}/";
+        var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
+        AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config with { IsShown = false }));
+        Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
+    }
+
+    public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));
+
+    public void Add(ArchivedMemory memory) => Add(ArchivedMemory.File, ApiJson.Write(memory));
+
+    public void Add(ArchivedIds ids) => Add(string.Create(CultureInfo.InvariantCulture, $"{ArchivedIds.Folder}{++_idsCount}.json"), ApiJson.Write(ids));
+
+    public void End()
+    {
+        _tar.Dispose();
+        Frame();
+    }
+
+    public void Dispose() => _tar.Dispose();
+
+    private void EndBlock()
+    {
+        Add(string.Create(CultureInfo.InvariantCulture, $"msgs/{_blockCount}.blk"), _block.ToArray());
+        _block.SetLength(0);
+        _hash = BlockRecord.HashOf(_stream, ++_blockCount);
+    }
+
+    /// <summary>Begins a description with what nats-server writes before the configuration.</summary>
+    private static string HeadOf(DateTimeOffset created) => $$"""{"Created":"{{created.UtcDateTime:O}}",""";
+
+    private void AddDescription(string folder, string name, string head, byte[] config)
+    {
+        byte[] description = [.. Encoding.UTF8.GetBytes(head), .. config.AsSpan(1)];
+        Add(folder + "meta.inf", description);
+        var sum = BitConverter.GetBytes(new HighwayHash(name).Compute(description));
+        Add(folder + "meta.sum", Encoding.ASCII.GetBytes(Convert.ToHexStringLower(sum)));
+    }
+
+    private void Add(string name, byte[] content)
+    {
+        _tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(content) });
+        Frame();
+    }
+
+    private void Frame()
+    {
+        S2Format.Write(Output, _files.GetBuffer().AsSpan(0, (int)_files.Length));
+        _files.SetLength(0);
+    }
+}

@@ -1,0 +1,394 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream.Snapshots;
+
+/// <summary>
+/// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete, and counts against the limits from its first chunk on.
+/// The stream gets its subjects and all its automatic behaviour only after its messages are restored, so that no new message comes between them.
+/// </summary>
+internal sealed partial class StreamRestores(
+    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories, TimeProvider time, ILogger logger)
+    : IInternalSubscriber
+{
+    private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
+
+    /// <summary>Most backups that may be uploaded or restored at a time.</summary>
+    private const int MaxUnderWay = 16;
+
+    /// <summary>Most sequences between a backup's first and last one. Gaps are written too, and no limit of bytes counts them.</summary>
+    private const ulong MaxSpan = 1UL << 44;
+
+    /// <summary>An upload is abandoned after this long without a chunk.</summary>
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>The restores by the subjects of their chunks, from the request to the last answer.</summary>
+    private readonly ConcurrentDictionary<string, Restore> _restores = new(StringComparer.Ordinal);
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The subjects on which clients send their chunks.</summary>
+    public static string ChunkSubjects => Prefix + ">";
+
+    /// <summary>The end of the subjects on which a cluster of a super-cluster takes chunks. The stream is in no directory yet.</summary>
+    public static string MarkOf(string cluster) => "-" + SubjectNames.Hash(cluster);
+
+    /// <summary>Answers a restore request with the subject for its chunks.</summary>
+    public async Task<byte[]> HandleAsync(string name, ApiCall call)
+    {
+        var (request, config, error) = await CheckAsync(name, call.Body);
+        if (error is not null)
+        {
+            return ApiAnswer.Refuse(ApiOperation.StreamRestore, error);
+        }
+
+        var subject = $"{Prefix}{name}.{Chance.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
+        var quota = await FindRoomAsync(config);
+        var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
+        restore.Offer = replies.OfferToLeaves(subject);
+        _restores[subject] = restore;
+        restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
+        return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
+    }
+
+    public void OnMessage(in PublishedMessage message)
+    {
+        var subject = Encoding.UTF8.GetString(message.Subject);
+        if (_restores.TryGetValue(subject, out var restore))
+        {
+            lock (restore)
+            {
+                if (!restore.IsClosed)
+                {
+                    OnChunk(subject, restore, message);
+                    return;
+                }
+            }
+        }
+
+        // If the account imports the subject, the restore may be one of another account, which answers itself.
+        if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject) && !replies.MayBeForLeaf(message))
+        {
+            replies.SendWithHeaders(message.ReplyTo, ServerWriter.NoRespondersOn(message.Subject), payload: []);
+        }
+    }
+
+    public void OnReadCompleted(IPublisher publisher)
+    {
+        // Nothing to flush: each chunk is handled on arrival.
+    }
+
+    /// <summary>Under the restore's lock. After a refusal every chunk gets the same error, since some clients read only the last answer.</summary>
+    private void OnChunk(string subject, Restore restore, in PublishedMessage chunk)
+    {
+        if (chunk.Payload.IsEmpty)
+        {
+            restore.IsClosed = true;
+            var replyTo = chunk.ReplyTo.ToArray();
+            _ = Task.Run(() => AnswerAsync(subject, restore, replyTo));
+            return;
+        }
+
+        restore.Refusal ??= Append(restore, chunk.Payload);
+        restore.Deadline?.Change(TimeLimit, Timeout.InfiniteTimeSpan);
+        replies.Send(chunk.ReplyTo, replyTo: [], restore.Refusal is { } error ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error) : []);
+    }
+
+    private ApiError? Append(Restore restore, ReadOnlySpan<byte> chunk)
+    {
+        var quota = restore.Quota.Without(TakenBeside(restore));
+        try
+        {
+            if (chunk.Length <= quota.ForUpload - restore.Bytes)
+            {
+                restore.File.Write(chunk);
+                restore.Bytes += chunk.Length;
+                return null;
+            }
+
+            restore.Bytes = 0;
+            restore.File.SetLength(0);
+            return quota.ErrorOf(restore.Config);
+        }
+        catch (IOException exception)
+        {
+            LogNotRestored(exception, restore.Config.Name);
+            return ApiErrors.InsufficientResources;
+        }
+    }
+
+    private long TakenBeside(Restore restore) => _restores.Sum(other => ReferenceEquals(other.Value, restore) ? 0 : other.Value.Bytes);
+
+    private void Abandon(string subject, Restore restore)
+    {
+        lock (restore)
+        {
+            if (!restore.IsClosed)
+            {
+                restore.IsClosed = true;
+                End(subject, restore);
+            }
+        }
+    }
+
+    private void End(string subject, Restore restore)
+    {
+        _restores.TryRemove(subject, out _);
+        restore.Offer?.Dispose();
+        restore.Deadline?.Dispose();
+        restore.File.Dispose();
+    }
+
+    /// <summary>The room for a stream. In a cluster its servers are not known yet, so their limit counts whole.</summary>
+    private async Task<RestoreQuota> FindRoomAsync(StreamConfig config)
+    {
+        var (account, serverLimit) = (streams.Account, streams.ServerLimitOf(config.Storage));
+        var serverBytes = serverLimit is null || account.ServerCount > 1 || config.Storage == StorageType.Memory ? 0 : await account.SumAllAsync();
+        var limits = account.FindLimits(config.Replicas);
+        return RestoreQuota.Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
+    }
+
+    private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
+    {
+        var request = ApiJson.Read<RestoreRequest>(body.Span);
+
+        // Updates can give a stream what a new one must not have: a seal, and the flag that a promoted mirror keeps.
+        var settled = request.Config with
+        {
+            Name = request.Config.Name is { Length: > 0 } given ? given : name,
+            Sealed = false,
+            MirrorDirect = request.Config is { MirrorDirect: true, Mirror: not null },
+        };
+
+        // The backup may be of a version that took more subjects and transforms.
+        var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
+        var (config, error) = await streams.SettleAsync(name, settled, former);
+        config = config with { Sealed = request.Config.Sealed };
+        error ??= await streams.CheckHomeAsync(config) ?? await streams.FindAsync(name) switch
+        {
+            { IsBeingRestored: true, IsCapturing: true } =>
+                ApiErrors.StreamRestore("an earlier restore of this stream is not finished; if it was cut off, delete the stream"),
+            not null => ApiErrors.StreamNameExistRestoreFailed,
+            _ => _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources : null,
+        };
+        return (request, config, error);
+    }
+
+    private async Task AnswerAsync(string subject, Restore restore, byte[] replyTo)
+    {
+        byte[] answer;
+        var (bytes, quota) = (restore.Bytes, restore.Quota);
+        try
+        {
+            quota = await FindRoomAsync(restore.Config);
+            answer = (restore.Refusal ?? await RestoreAsync(restore, Read(restore, quota))) is { } error
+                ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
+                : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
+                    (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
+            restore.TellEnd(bytes);
+        }
+        catch (QuotaExceededException)
+        {
+            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, quota.ErrorOf(restore.Config));
+        }
+        catch (Exception exception) when (exception is InvalidDataException or EndOfStreamException)
+        {
+            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, ApiErrors.StreamRestore(exception.Message));
+        }
+        catch (Exception exception)
+        {
+            LogNotRestored(exception, restore.Config.Name);
+            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, ApiErrors.StreamRestore(exception.Message));
+        }
+
+        End(subject, restore);
+        replies.Send(replyTo, replyTo: [], answer);
+    }
+
+    /// <summary>Checks a backup, and takes the room for its messages before the first of them is stored.</summary>
+    private StreamBackupReader Read(Restore restore, RestoreQuota quota)
+    {
+        var backup = new StreamBackupReader(restore.File, quota.ForMessages);
+        if (quota.ForMessages < long.MaxValue)
+        {
+            var bytes = backup.Measure(restore.State.FirstSequence);
+            lock (_gate)
+            {
+                restore.Bytes = bytes <= quota.Without(TakenBeside(restore)).ForMessages ? bytes : throw new QuotaExceededException();
+            }
+        }
+
+        return backup;
+    }
+
+    private async Task<ApiError?> RestoreAsync(Restore restore, StreamBackupReader backup)
+    {
+        var config = restore.Config;
+        if (!backup.IsOf(config.Name))
+        {
+            return ApiErrors.StreamRestore("stream names do not match");
+        }
+
+        if (backup.Consumers.Values.Any(static consumer => consumer.Config.ApiLevel > 0) && await streams.Account.RequireCurrentLevelAsync() is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
+        var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
+        {
+            FirstSequence = 0,
+            IsCapturing = backup.Channel is not { IsCapturing: false },
+        };
+        wanted = OwnWindow.Write(wanted, backup.Memory?.OwnWindow);
+        var created = await streams.Account.CreateAsync(wanted.ForRestore());
+        if (created is not { Outcome: StreamOutcome.Done, Stream: { } stream })
+        {
+            return created.Outcome == StreamOutcome.Exists ? ApiErrors.StreamNameExistRestoreFailed : StreamRequests.ErrorOf(created);
+        }
+
+        try
+        {
+            await FillAsync(restore, backup, stream);
+            var completed = wanted.IsCapturing
+                ? await streams.FinishAsync(await streams.Account.UpdateAsync(wanted with { Channel = stream.Channel }))
+                : null;
+            if (completed is null)
+            {
+                return null;
+            }
+
+            await streams.Account.DeleteAsync(stream.Name);
+            return completed;
+        }
+        catch
+        {
+            // A channel that has no restored messages yet is kept, because clients may have published to it meanwhile.
+            if (wanted.IsCapturing || restore.HasBegun)
+            {
+                await streams.Account.DeleteAsync(stream.Name);
+            }
+
+            throw;
+        }
+    }
+
+    private async Task FillAsync(Restore restore, StreamBackupReader backup, StreamSettings stream)
+    {
+        var grain = () => grains.GetStream(stream.Channel);
+        var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
+        if (last > StreamRules.MaxStartSequence)
+        {
+            throw new InvalidDataException($"the last sequence is above {StreamRules.MaxStartSequence}");
+        }
+
+        // A mirror goes on after its last sequence, whether or not that message is still there.
+        var gone = !stream.IsCapturing ? [] : backup.ReadGoneIds().Where(id => id.Sequence <= last);
+        gone = restore.Config.Mirror is null ? gone : gone.Append(new GoneId(last, lastTime, []));
+        var firings = (restore.Config.AllowSchedules ? backup.Memory?.Schedules ?? [] : []).ToLookup(static firing => firing.Sequence);
+        var standIns = new StandIns();
+        foreach (var (messages, schedules) in RestoreSteps.Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone), firings))
+        {
+            if (last - messages[0].Sequence > MaxSpan)
+            {
+                throw new InvalidDataException($"the first and the last sequence are more than {MaxSpan} apart");
+            }
+
+            StoredMessage[] part = [.. messages.Select(stored.Seal)];
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part, schedules));
+            restore.HasBegun = true;
+        }
+
+        if (standIns.AreUsed)
+        {
+            await LeaderCalls.RetryAsync(time, () => grain().PurgeAsync(new StreamPurge(standIns.Subject)));
+        }
+
+        if (stream.IsCapturing && backup.Memory?.Sources is { Length: > 0 } sources)
+        {
+            // A released leader tells no memory, and takes none. The stream then goes on behind the newest message of each source, as it does there.
+            if (await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(WantsMemory: true))) is { Memory: null })
+            {
+                LogWithoutPositions(restore.Config.Name);
+            }
+            else
+            {
+                await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(sources));
+            }
+        }
+
+        if (backup.Channel is { } channel)
+        {
+            // A channel may retain only messages that a consumer has yet to read, so all consumers are restored before it starts to drop any.
+            await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
+            await LeaderCalls.RetryAsync(time, () => grain().EndChannelRestoreAsync(last, lastTime, channel.Durables));
+            return;
+        }
+
+        if (restore.Config.Mirror is null)
+        {
+            await LeaderCalls.RetryAsync(time, () => grain().EndRestoreAsync(last, lastTime));
+        }
+
+        await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
+    }
+
+    private async Task PutConsumersAsync(StreamBackupReader backup, StreamSettings stream, RetentionPolicy retention, ulong last)
+    {
+        foreach (var (name, consumer) in backup.Consumers)
+        {
+            // nats-server saves its consumers after the messages, so that they can be ahead by mistake. Those of Bayou are ahead only where they wait there.
+            var furthest = backup.Memory is null ? Math.Max(last, Math.Max(1, consumer.Config.StartSequence) - 1) : ulong.MaxValue;
+            var after = Math.Min(retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp, furthest);
+            var saved = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created));
+            var settings = saved.ForRestore(after, consumer.Position.Deliveries) with { IsVolatile = false };
+            var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
+            if (change is not { Outcome: ConsumerOutcome.Done })
+            {
+                var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
+                throw new InvalidDataException($"consumer {name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
+            }
+        }
+    }
+
+    [LoggerMessage(3204, LogLevel.Warning, "Restoring stream {Stream} failed")]
+    private partial void LogNotRestored(Exception exception, string stream);
+
+    [LoggerMessage(3241, LogLevel.Warning,
+        "Stream {Stream} is restored without its positions in other streams, since its leader is of an older version: it may copy removed messages again")]
+    private partial void LogWithoutPositions(string stream);
+
+    /// <summary>A backup that is being received or restored.</summary>
+    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Quota, Stream File)
+    {
+        /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
+        public required Action<long?> TellEnd { get; init; }
+
+        public ITimer? Deadline { get; set; }
+
+        /// <summary>Asks leaves for the chunks; null on a server without leaves.</summary>
+        public IDisposable? Offer { get; set; }
+
+        /// <summary>The room that it has taken: for its chunks, and then for its messages.</summary>
+        public long Bytes { get; set; }
+
+        /// <summary>Why a chunk was refused; null if none was.</summary>
+        public ApiError? Refusal { get; set; }
+
+        /// <summary>Whether it takes no more chunks, because it is complete or abandoned.</summary>
+        public bool IsClosed { get; set; }
+
+        /// <summary>Whether restored messages are in the new stream or channel, which then takes no others until the restore is complete.</summary>
+        public bool HasBegun { get; set; }
+    }
+}

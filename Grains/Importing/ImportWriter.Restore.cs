@@ -1,0 +1,161 @@
+using System.Text;
+using Bayou.Grains.Backups;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Sessions;
+
+namespace Bayou.Grains.Importing;
+
+/// <summary>Restores the channels of a backup. Messages keep their bytes; there are no active subscribers yet, and durables wait for their clients.</summary>
+public sealed partial class ImportWriter
+{
+    /// <summary>Adds everything that is in a backup.</summary>
+    /// <param name="backup">The backup.</param>
+    /// <param name="guess">Guesses a stream's settings from its name, for early backups that have streams without settings.</param>
+    /// <exception cref="IOException">The backup is damaged, is from a newer version, or is encrypted with another key than this server's.</exception>
+    public BackupSummary Restore(BackupReader backup, Func<string, StreamSettings> guess)
+    {
+        if (backup.Level > _store.KnownLevel)
+        {
+            throw new IOException("The backup was made by a newer version of Bayou, and needs one to be restored.");
+        }
+
+        if (BackupKeys.Open(backup.Head, _cipher) is { } refusal)
+        {
+            throw new IOException(refusal);
+        }
+
+        Raise(_cipher?.WrapFormer() is [_, ..] ? Math.Max(backup.Level, FormatLevels.KeyChanges) : backup.Level);
+        foreach (var durable in backup.WildcardDurables)
+        {
+            _metadata.Apply(new MetadataCommand { PutRow = WildcardDurables.Restore(durable, backup.TakenAt) });
+        }
+
+        while (true)
+        {
+            var (part, body) = backup.Read();
+            switch (part)
+            {
+                case BackupPart.End:
+                    return backup.Summary;
+                case BackupPart.Stream:
+                    RestoreChannel(CreateChannel.Parser.ParseFrom(body), backup);
+                    break;
+                case BackupPart.Channel when Encoding.UTF8.GetString(body) is var name:
+                    RestoreChannel(StreamChannels.IsStream(name) ? Guess(name, guess) : new CreateChannel { Name = name, Replicas = _replicas }, backup);
+                    break;
+                default:
+                    throw new IOException($"The backup has a part of an unknown kind: {part}.");
+            }
+        }
+    }
+
+    private static CreateChannel Guess(string channel, Func<string, StreamSettings> guess)
+    {
+        var settings = guess(StreamChannels.StreamOf(channel));
+        return new CreateChannel { Name = channel, Replicas = settings.Replicas, Stream = StreamCodec.ToRecord(settings) };
+    }
+
+    /// <summary>Puts a format level into force, as it was in the cluster that was backed up.</summary>
+    private void Raise(int level)
+    {
+        if (level > _metadata.Level)
+        {
+            _store.RequireLevel(level);
+            _metadata.Apply(new MetadataCommand { RaiseLevel = new RaiseLevel { Level = (uint)level } });
+        }
+    }
+
+    private void RestoreChannel(CreateChannel command, BackupReader backup)
+    {
+        var name = command.Name;
+        if (command.Stream is not null || ChannelKey.Parse(name).Account != ChannelKey.Global)
+        {
+            Raise(FormatLevels.Streams);
+        }
+
+        var group = Create(command);
+        var log = _store.OpenLog(group);
+        var index = FoundingIndex;
+        var part = backup.Read();
+        for (; part.Part == BackupPart.Messages; part = backup.Read())
+        {
+            foreach (var batch in StoredBatches.In(part.Body))
+            {
+                Fill(batch.BaseSequence, batch.Timestamp);
+                _store.Import(group, batch, ++index);
+            }
+        }
+
+        var machine = ChannelStateMachine.Restore(part.Body);
+        if (machine.Consumers.Count > 0)
+        {
+            Raise(FormatLevels.Streams);
+        }
+
+        if (machine.CountMessages(log.LastSequence + 1, machine.LastSequence) == 0)
+        {
+            if (command.Stream is null || log.LastSequence == 0)
+            {
+                log.SkipTo(machine.FirstSequence);
+            }
+
+            Fill(machine.LastSequence + 1, machine.LastTimestamp);
+        }
+
+        // A stream keeps its trimmed messages for their ids. Its leader gives them up when the duplicate window has passed.
+        log.TrimTo(machine.FirstSequence, kept: command.Stream is null ? 0UL : 1);
+        if (log.LastSequence != machine.LastSequence)
+        {
+            throw new IOException(
+                $"The backup has messages of {new ChannelName(name).Described} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");
+        }
+
+        // A backup leaves a move to another cluster out.
+        machine.Apply(new ChannelCommand { SetHold = new SetHold() });
+        RemoveReceivers(machine);
+        Keep(group, index, machine);
+
+        // Placeholders stand in for messages deleted from the middle of a channel, so that the other messages keep their sequences.
+        void Fill(ulong next, long timestamp)
+        {
+            if (log.LastSequence == 0)
+            {
+                log.SkipTo(next);
+            }
+
+            var first = log.LastSequence + 1;
+            foreach (var filler in _metadata.Level >= FormatLevels.Streams
+                ? ImportedBatches.EncodeGap(first, next, timestamp, Term)
+                : ImportedBatches.Encode(ChannelSlot.Missing(first, next, timestamp), Encoding.UTF8.GetByteCount(name), Term, cipher: null))
+            {
+                _store.Import(group, filler, ++index);
+            }
+        }
+    }
+
+    private static void RemoveReceivers(ChannelStateMachine machine)
+    {
+        foreach (var subscription in machine.Subscriptions.ToList())
+        {
+            foreach (var member in subscription.Members.ToList())
+            {
+                machine.Apply(new ChannelCommand { RemoveMember = new RemoveMember { Subscription = subscription.Number, Member = member.Id.Value } });
+            }
+        }
+
+        var passing = machine.Subscriptions.Where(static subscription => !subscription.IsDurable)
+            .Concat(machine.Consumers.Where(static consumer => consumer.Consumer is { IsVolatile: true }));
+        foreach (var subscription in passing.ToList())
+        {
+            machine.Apply(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = subscription.Number } });
+        }
+
+        machine.Apply(new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { machine.Producers.Keys } } });
+    }
+}

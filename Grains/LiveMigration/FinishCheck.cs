@@ -1,0 +1,50 @@
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Import.RunningServer;
+
+namespace Bayou.Grains.LiveMigration;
+
+/// <summary>Checks whether clients can switch to this server without losing anything. Pure.</summary>
+internal static class FinishCheck
+{
+    private const int MaxNamed = 5;
+
+    /// <summary>Lists the obstacles to finishing the mirrors.</summary>
+    /// <param name="copies">The channels that are to be finished.</param>
+    /// <param name="missing">Channels of the other server that should be copied, and are not.</param>
+    /// <param name="source">The other server.</param>
+    public static IEnumerable<string> FindObstacles(IReadOnlyList<ChannelStats> copies, IReadOnlyList<string> missing, SourceState source)
+    {
+        if (source.Problem is { } problem)
+        {
+            yield return $"{problem}: nobody can say whether everything is here, and where durables are.";
+        }
+
+        if (missing.Count > 0)
+        {
+            yield return $"Channels of the other server are not copied: {Name(missing)}. The log says why, if it is not for a moment only.";
+        }
+
+        // If all of a channel's messages have expired, nothing is left to copy.
+        if (Find(static (here, there) => there.LastSeq > here && there.Msgs > 0) is { Count: > 0 } behind)
+        {
+            yield return $"Messages are still to come, in {Name(behind)}. Ask again in a moment.";
+        }
+
+        if (Find(static (here, there) => there.LastSeq < here) is { Count: > 0 } ahead)
+        {
+            yield return $"The other server has lost messages that are here, and what came to it since is not copied, in {Name(ahead)}.";
+        }
+
+        List<string> Find(Func<ulong, MonitoredChannel, bool> compare) =>
+            [.. copies.Where(copy => source.Find(copy.Name) is { } other && compare(copy.LastSequence, other)).Select(static copy => copy.Name)];
+    }
+
+    /// <summary>Clients that would go on publishing to the other server; null if there are none.</summary>
+    public static string? FindClients(SourceState source) => source.Clients.Count == 0
+        ? null
+        : $"Clients are connected to the other server, and what they publish there from now on is lost: {Name(source.Clients)}.";
+
+    /// <summary>Names some of a list, and counts the rest.</summary>
+    public static string Name(IReadOnlyList<string> all) =>
+        string.Join(", ", all.Take(MaxNamed)) + (all.Count > MaxNamed ? $" and {all.Count - MaxNamed} more" : "");
+}

@@ -1,0 +1,172 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.LiveMigration;
+
+/// <summary>Compares the streams that are moving in with the old server, and opens them for clients once that server is quiet and equal.</summary>
+public sealed partial class StreamTakeover(
+    OldServer server, IGrainFactory grains, TimeProvider time, ILogger<StreamTakeover> logger, IRemoteStreams? remote = null)
+{
+    private const int MaxAtOnce = 32;
+
+    /// <summary>The old server counts as quiet if no stream has got a message for this long.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long to wait for the last messages and removals.</summary>
+    private static readonly TimeSpan CatchUpTime = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    internal async Task<MirroredStream[]> DescribeAsync()
+    {
+        await using var accounts = new OldAccounts(server, only: null);
+        var pairs = await PairAsync(accounts, only: null);
+        var described = await ForEachAsync(pairs, async pair => (await InspectAsync(pair)).Describe());
+        return [.. described, .. accounts.Problems.Select(static problem => Unknown(problem.Key, problem.Value))];
+
+        static MirroredStream Unknown(string account, string problem) =>
+            new() { Name = new ChannelKey(account, "*").ToString(), Stage = MirrorStage.None, LastSeq = 0, Messages = 0, Problem = problem };
+    }
+
+    /// <summary>Checks one stream or all, and opens them unless something stands against it.</summary>
+    /// <returns>Null if there is no such stream.</returns>
+    internal async Task<AdminResult?> FinishAsync(string? only, bool force, bool dryRun)
+    {
+        await using var accounts = new OldAccounts(server, only);
+        var all = await PairAsync(accounts, only);
+        var pairs = all.Where(pair => pair.Stage != MirrorStage.Finished && (only ?? pair.Name) == pair.Name).ToArray();
+        if (pairs.Length == 0 && accounts.Problems.IsEmpty)
+        {
+            return null;
+        }
+
+        pairs = await WaitForCopiesAsync(pairs);
+        var check = new StreamFinishCheck(all, pairs);
+        await accounts.ListAsync();
+        check.Compare(accounts);
+        var moves = await ForEachAsync(pairs.Where(static pair => pair.Stage == MirrorStage.Copying), pair => PrepareAsync(pair, accounts, check));
+        if (check.Obstacles is { Count: > 0 } obstacles && !force)
+        {
+            return new AdminResult { Outcome = AdminOutcome.Refused, Message = string.Join(' ', obstacles), Allowed = ["force"] };
+        }
+
+        List<string> warnings = [.. check.Obstacles, .. check.Warnings];
+        var failures = dryRun ? [] : await OpenAsync(moves);
+        if (!dryRun && check.Obstacles.Count == 0)
+        {
+            await accounts.ListAsync();
+            warnings.AddRange(check.FindLate(accounts));
+        }
+
+        return new AdminResult
+        {
+            Outcome = failures.Count == 0 ? AdminOutcome.Done : AdminOutcome.Refused,
+            Message = failures.Count == 0
+                ? $"Clients publish here from now on. Streams: {moves.Length}, consumers: {moves.Sum(static move => move.Handover.Consumers.Length)}."
+                : $"The other streams are finished, but not these: {FinishCheck.Name(failures)}.",
+            Warnings = warnings,
+        };
+    }
+
+    private static async Task<TResult[]> ForEachAsync<T, TResult>(IEnumerable<T> items, Func<T, Task<TResult>> act)
+    {
+        List<TResult> results = [];
+        foreach (var some in items.Chunk(MaxAtOnce))
+        {
+            results.AddRange(await Task.WhenAll(some.Select(act)));
+        }
+
+        return [.. results];
+    }
+
+    /// <summary>All streams that are on the old server or are moving in, by name.</summary>
+    private async Task<StreamPair[]> PairAsync(OldAccounts accounts, string? only)
+    {
+        await accounts.ListAsync();
+        var here = remote is null
+            ? []
+            : (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).Where(static stream => !stream.IsArriving)
+                .ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
+        var names = accounts.Names.Union(here.Values.Where(static stream => stream.IsMovingIn).Select(static stream => stream.Name), StringComparer.Ordinal);
+        return await ForEachAsync(names.Order(StringComparer.Ordinal), async name =>
+        {
+            var pair = new StreamPair(name, here.GetValueOrDefault(name), accounts.Find(name)) { Problem = accounts.FindProblem(name) };
+            return pair is { Here: null, There: { } old } && (only ?? name) == name
+                ? pair with { Problem = await accounts.Of(name).PutCopyAsync(old, dryRun: true) }
+                : pair;
+        });
+    }
+
+    private async Task<StreamPair> InspectAsync(StreamPair pair) => pair.Here is not { } stream
+        ? pair
+        : pair with { Stats = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(new StreamQuestion())) };
+
+    /// <summary>Waits until the copies have what the old server had a moment ago, and for as long as it takes to see that it is quiet.</summary>
+    private async Task<StreamPair[]> WaitForCopiesAsync(StreamPair[] pairs)
+    {
+        var (begun, quiet) = (time.GetTimestamp(), Task.Delay(QuietTime, time));
+        while (true)
+        {
+            pairs = await ForEachAsync(pairs, pair => pair.IsEqual ? Task.FromResult(pair) : InspectAsync(pair));
+            if (Array.TrueForAll(pairs, static pair => pair.IsEqual || pair.Obstacle is not null) || time.GetElapsedTime(begun) > CatchUpTime)
+            {
+                await quiet;
+                return pairs;
+            }
+
+            await Task.Delay(Pause, time);
+        }
+    }
+
+    private async Task<Move> PrepareAsync(StreamPair pair, OldAccounts accounts, StreamFinishCheck check)
+    {
+        var handover = new StreamHandover([], []);
+        try
+        {
+            if (accounts.Find(pair.Name) is { } old && old.Created == pair.Here!.Created)
+            {
+                handover = await accounts.Of(pair.Name).ReadHandoverAsync(old, accounts.Beside(pair.Name), CancellationToken.None);
+            }
+
+            check.Note(pair.Name, handover, await remote!.FinishMoveAsync(pair.Here!, handover, dryRun: true));
+        }
+        catch (Exception exception) when (OldServer.IsTrouble(exception))
+        {
+            check.Note(pair.Name, handover, $"its consumers cannot be carried over: {exception.Message}");
+        }
+
+        return new Move(pair, handover);
+    }
+
+    /// <summary>Opens the streams, and names those that stay copies. Mirrors and sources come first, so that their origins keep messages for them.</summary>
+    private async Task<List<string>> OpenAsync(Move[] moves)
+    {
+        List<string> failures = [];
+        foreach (var turn in moves.GroupBy(static move => move.Pair.There?.Origins.Length > 0).OrderByDescending(static turn => turn.Key))
+        {
+            failures.AddRange((await ForEachAsync(turn, TryOpenAsync)).OfType<string>());
+        }
+
+        return failures;
+
+        async Task<string?> TryOpenAsync(Move move)
+        {
+            if (await remote!.FinishMoveAsync(move.Pair.Here!, move.Handover, dryRun: false) is { } problem)
+            {
+                return $"{move.Pair.Name} ({problem})";
+            }
+
+            LogFinished(move.Pair.Name, move.Handover.Consumers.Length);
+            return null;
+        }
+    }
+
+    [LoggerMessage(2424, LogLevel.Information,
+        "Mirror of stream {Stream} finished: the stream accepts publishes, and {Consumers} consumers of the other server continue here")]
+    private partial void LogFinished(string stream, int consumers);
+
+    private sealed record Move(StreamPair Pair, StreamHandover Handover);
+}

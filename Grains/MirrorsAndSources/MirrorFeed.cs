@@ -1,0 +1,55 @@
+using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+
+namespace Bayou.Grains.MirrorsAndSources;
+
+/// <summary>
+/// Mirrors another stream: the same messages with the same sequences and timestamps. If that stream is replaced, the mirror may hold the last copy of its
+/// messages, so the new ones follow them, under higher sequences than their own.
+/// </summary>
+internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
+    : UpstreamFeed(channel, stream, reader, time)
+{
+    /// <summary>The longest gap that an external origin may leave, as with a purge. Gaps are written too, and no limit of bytes counts them.</summary>
+    private const ulong MaxSkipped = 1UL << 36;
+
+    /// <summary>As for the first sequence of a new stream.</summary>
+    private const ulong MaxSequence = 1UL << 62;
+
+    private readonly StreamCopy _copy = new(channel);
+
+    /// <summary>The distance from the origin's sequences to the mirror's.</summary>
+    private ulong _offset;
+
+    protected override string Key => CopyMarks.MirrorKey;
+
+    protected override async Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks)
+    {
+        await _copy.BeginAsync();
+
+        // The logged position is the one at which the mirror went on when its origin was replaced.
+        var (resumed, timestamp) = await Channel.QueryAsync(machine => (machine.Sources.GetValueOrDefault(Key), machine.LastTimestamp));
+        _offset = marks.From == 0 ? 0 : marks.From - 1 - resumed;
+        return (_copy.Last - _offset, _copy.Last < marks.From ? 0 : timestamp);
+    }
+
+    protected override StoredMessage Convert(StoredMessage message) => Reader.Transform(message) with { Sequence = message.Sequence + _offset };
+
+    protected override async Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages)
+    {
+        var first = Channel.MessageCount == 0 ? messages[0].Sequence : _copy.Last;
+        if (Reader.External is not null && (messages[^1].Sequence > MaxSequence || messages[^1].Sequence - first > MaxSkipped))
+        {
+            const string Obstacle = "the origin skips more sequences than a mirror can";
+            Reader.ShowObstacle(Obstacle);
+            throw new InvalidDataException(Obstacle);
+        }
+
+        await _copy.AppendAsync(messages);
+        return [];
+    }
+
+    protected override ulong? PositionToLog(ulong passed) => null;
+}

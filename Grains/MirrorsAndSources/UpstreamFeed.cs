@@ -1,0 +1,228 @@
+using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Records;
+using Bayou.Records.Encryption;
+
+namespace Bayou.Grains.MirrorsAndSources;
+
+/// <summary>
+/// Copies the messages of another stream, as a mirror or from a source, and resumes after the last one that is stored. Runs on the leader of the copy.
+/// The origin may remove what is reported as stored. So only committed messages are, and the log knows of a message that is passed over before it has a
+/// position behind it.
+/// </summary>
+internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
+{
+    /// <summary>How soon to try again where the stream has no room.</summary>
+    private static readonly TimeSpan FullPause = TimeSpan.FromSeconds(1);
+
+    private CopyMarks _marks;
+
+    /// <summary>No message that was copied is newer than this; 0 if that is not known.</summary>
+    private long _lastTimestamp;
+
+    protected ChannelReplica Channel => channel;
+
+    protected StreamSettings Stream => stream;
+
+    protected UpstreamReader Reader => reader;
+
+    /// <summary>Whether the stream has other settings by now, under which another feed goes on.</summary>
+    public bool IsOutdated => channel.Stream?.Version != stream.Version;
+
+    /// <summary>The key under which the log has the position and the marks.</summary>
+    protected abstract string Key { get; }
+
+    /// <summary>Copies until it is ended or outdated, or until the origin is found to be replaced. Then it has to be run again.</summary>
+    public async Task RunAsync(CancellationToken end)
+    {
+        // The empty query waits until the stream has been read, and so until the entries of earlier leaders are applied.
+        await channel.QueryStreamAsync(static _ => true);
+        _marks = await channel.QueryAsync(machine => CopyMarks.Read(machine.Sources, Key));
+        var (after, timestamp) = await BeginAsync(_marks);
+        _lastTimestamp = Math.Max(_lastTimestamp, timestamp);
+        var isNew = after == 0 && _marks.From == 0;
+        var (origin, isDirect) = (reader.Origin, reader is { Origin.IsLocal: true, External: null });
+        after = isNew && origin.StartSequence > 0 ? origin.StartSequence - 1 : after;
+        var since = isNew && after == 0 ? origin.StartTime : 0;
+        SequenceRange[]? stored = null;
+        while (!end.IsCancellationRequested)
+        {
+            // A new copy names no incarnation, so that the origin first tells where the start lies.
+            var newest = isDirect ? _lastTimestamp : _marks.Newest;
+            var report = new CopyReport(isNew ? default : _marks.Origin, newest, _marks.PassedTo, stored ?? []);
+            var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null, end);
+            if (IsOutdated)
+            {
+                // A change holds from its answer on, and the messages may be newer than that.
+                return;
+            }
+
+            if (excerpt.IsReplaced)
+            {
+                // The new origin's clock may be behind that of the old one.
+                _marks = excerpt.Last == 0 ? _marks with { Newest = 0 } : _marks;
+                await BeginAgainAsync(excerpt.Origin ?? default, excerpt.Last);
+                return;
+            }
+
+            if (reader.External is not null)
+            {
+                // That reader has judged the origin already.
+                await MarkAsync(_marks with { Origin = excerpt.Origin ?? _marks.Origin });
+            }
+
+            if (reader.External is null && excerpt.Origin is { } found && found != report.Origin)
+            {
+                after = since == 0 ? after : excerpt.Last;
+                if (!await TryAdoptAsync(found, after, excerpt, isNew))
+                {
+                    return;
+                }
+
+                stored = [];
+            }
+            else
+            {
+                // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
+                await PassAsync(isDirect && origin.Consumer.Length > 0 ? after : 0);
+                var step = await CopyAsync(excerpt);
+                reader.ShowObstacle(step.Obstacle);
+                (after, stored) = (step.After, step.StoredUpTo(origin.Consumer.Length > 0 ? ulong.MaxValue : _marks.PassedTo));
+                await Task.Delay(step.IsHeldUp ? FullPause : TimeSpan.Zero, time, end);
+            }
+
+            (isNew, since) = (false, 0);
+        }
+    }
+
+    /// <summary>The sequence in the origin up to which everything is copied, 0 for nothing; and the time of that message, if it is known.</summary>
+    protected abstract Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks);
+
+    /// <summary>A message of the origin as this stream would store it.</summary>
+    protected abstract StoredMessage Convert(StoredMessage message);
+
+    /// <summary>Stores converted messages, and returns the verdicts on those that are not stored.</summary>
+    protected abstract Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages);
+
+    /// <summary>The position that the log gets when the last message was passed over; null where that message is just read again after a restart.</summary>
+    protected virtual ulong? PositionToLog(ulong passed) => passed;
+
+    /// <summary>Why a converted message cannot be stored; null if it can.</summary>
+    private string? FindObstacle(StoredMessage original, StoredMessage converted)
+    {
+        if (StreamCopy.Check(converted, out var record) is not RecordFault.None and var fault)
+        {
+            return fault.Describe();
+        }
+
+        // The sender's header did not count at the origin either.
+        var size = stream.MaxMessageBytes == 0 ? 0
+            : SenderHeader.Remove(original.IsEncrypted ? channel.Encryption.OpenHeaders(original.Headers) : original.Headers).Length
+                + original.Payload.Length - (original.IsEncrypted ? PayloadCipher.OverheadBytes : 0);
+        return size > stream.MaxMessageBytes ? "it is larger than max_msg_size"
+            : stream is { DiscardsNew: true, MaxBytes: > 0 } && Accounting.SizeOf(record) > stream.MaxBytes ? "it is larger than max_bytes"
+            : stream.IsCounter && !Counters.IsTotal(original, channel.Encryption) ? "it is no message of a counter"
+            : null;
+    }
+
+    /// <summary>
+    /// Meets an incarnation of the origin that the log does not name. True if it has what was copied so far, as after an upgrade or the restore of a current
+    /// backup. Otherwise the copy begins again at the end of what they have in common.
+    /// </summary>
+    private async Task<bool> TryAdoptAsync(StreamIncarnation found, ulong after, StreamExcerpt answer, bool isNew)
+    {
+        var (known, common) = (_marks.Origin, Math.Min(after, answer.Last));
+        var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0);
+        if (!isAnother && (isNew || common == after))
+        {
+            // Only a reader of another cluster keeps the newest time, and would be misled by an old one if the origin leaves this cluster again.
+            await MarkAsync(_marks with { Origin = found, PassedTo = after, Newest = 0 });
+            return true;
+        }
+
+        // Where neither side knows where the earlier state ends and new messages begin, copies that come twice are better than none.
+        await BeginAgainAsync(found, isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common);
+        return false;
+    }
+
+    /// <summary>Goes on behind a sequence of an origin that was replaced, and says so.</summary>
+    private async Task BeginAgainAsync(StreamIncarnation found, ulong resume)
+    {
+        await MarkAsync(tail => _marks with { Origin = found, PassedTo = resume, From = tail.Messages.NextSequence }, resume);
+        _lastTimestamp = 0;
+        channel.Report(new StreamEvent(stream.Name, StreamEventKind.OriginReplaced, reader.Origin.Name, resume + 1));
+    }
+
+    /// <summary>Stores an excerpt, and has the log note what it passes over.</summary>
+    private async Task<CopyStep> CopyAsync(StreamExcerpt excerpt)
+    {
+        var step = new CopyStep(excerpt.Last);
+        var offered = await SortAsync(excerpt, step);
+        await PassAsync(step.PassedTo);
+        if (reader.External is not null && excerpt.Messages.Length > 0)
+        {
+            // Before the messages: a time that is too late only costs a second request, while one too early would show a replaced origin.
+            await MarkAsync(_marks with { Newest = Math.Max(_marks.Newest, excerpt.Messages.Max(static message => message.Timestamp)) });
+        }
+
+        step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
+        _lastTimestamp = step.LastStored?.Timestamp ?? _lastTimestamp;
+
+        // No stored message shows a position behind the last one.
+        await PassAsync(step.PassedTo, step.PassedTo > (step.LastStored?.Sequence ?? 0) ? PositionToLog(step.PassedTo) : null);
+        foreach (var (sequence, reason) in step.Aside)
+        {
+            channel.Report(StreamEvent.SetAside(stream.Name, reader.Origin.Name, sequence, reason));
+        }
+
+        return step;
+    }
+
+    /// <summary>Converts the messages of an excerpt, and sets aside those that cannot be stored.</summary>
+    private async Task<StoredMessage[]> SortAsync(StreamExcerpt excerpt, CopyStep step)
+    {
+        var converted = Array.ConvertAll(excerpt.Messages, Convert);
+
+        // A stream of interest drops at once what no reader wants. A job would then be in neither stream.
+        var areWanted = excerpt.IsOfWorkQueue && stream.Retention == StreamRetention.Interest && converted.Length > 0
+            ? await channel.QueryStreamAsync(tail => Array.ConvertAll(converted, message => tail.Interest?.IsWanted(message.EncodeSubject()) != false))
+            : null;
+        var offered = new List<StoredMessage>(converted.Length);
+        foreach (var (place, message) in excerpt.Messages.Index())
+        {
+            if ((areWanted?[place] == false ? "no consumer wants it" : FindObstacle(message, converted[place])) is { } reason)
+            {
+                if (excerpt.IsOfWorkQueue && reader.External is not null)
+                {
+                    // The ack of a later message would remove this one from the origin.
+                    step.HoldAt(message.Sequence, reason);
+                    break;
+                }
+
+                step.SetAside(message.Sequence, reason);
+            }
+            else
+            {
+                step.Take(message);
+                offered.Add(converted[place]);
+            }
+        }
+
+        return [.. offered];
+    }
+
+    private Task PassAsync(ulong sequence, ulong? position = null) => MarkAsync(_marks with { PassedTo = Math.Max(_marks.PassedTo, sequence) }, position);
+
+    private Task MarkAsync(CopyMarks marks, ulong? position = null) =>
+        marks == _marks && position is null ? Task.CompletedTask : MarkAsync(_ => marks, position);
+
+    /// <summary>Logs the marks that <paramref name="make"/> gives at the moment of the proposal, and a position that no message shows.</summary>
+    private async Task MarkAsync(Func<StreamTail, CopyMarks> make, ulong? position)
+    {
+        var marks = _marks;
+        await channel.LogSourcesAsync(tail => tail.Sources.Mark(Key, marks = make(tail), position));
+        _marks = marks;
+    }
+}

@@ -1,0 +1,158 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Bayou.Import;
+using Npgsql;
+
+namespace Bayou.Postgres.Importing;
+
+/// <summary>Parses the database address of nats-streaming-server, in the formats of its driver and of PostgreSQL's own tools.</summary>
+internal static partial class SqlSource
+{
+    private static readonly string[] Schemes = ["postgres://", "postgresql://"];
+
+    /// <summary>Names that Npgsql has for settings of PostgreSQL's tools.</summary>
+    private static readonly Dictionary<string, string> Names = new(StringComparer.Ordinal)
+    {
+        ["host"] = "Host",
+        ["port"] = "Port",
+        ["dbname"] = "Database",
+        ["user"] = "Username",
+        ["password"] = "Password",
+        ["sslmode"] = "SSL Mode",
+        ["sslrootcert"] = "Root Certificate",
+        ["sslcert"] = "SSL Certificate",
+        ["sslkey"] = "SSL Key",
+        ["connect_timeout"] = "Timeout",
+        ["application_name"] = "Application Name",
+    };
+
+    /// <summary>
+    /// Converts <c>host=db user=stan dbname=stan</c> or <c>postgres://stan@db/stan</c> to a connection string of Npgsql. A connection string that is Npgsql's
+    /// already keeps its meaning.
+    /// </summary>
+    /// <param name="source">The address as it was given to the server.</param>
+    /// <param name="unlessSaid">The <c>sslmode</c> if neither the source nor the environment (PGSSLMODE) has one; the default is the old driver's.</param>
+    /// <exception cref="SourceException">The source has none of these formats.</exception>
+    public static string ToConnectionString(string source, SslMode unlessSaid = SslMode.Require)
+    {
+        try
+        {
+            return Schemes.Any(scheme => source.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)) ? FromPairs(PairsOf(new Uri(source)), unlessSaid)
+                : PairsOf(source) is { } pairs ? FromPairs(pairs, unlessSaid)
+                : source.Contains(';', StringComparison.Ordinal) ? new NpgsqlConnectionStringBuilder(source).ConnectionString
+                : throw new FormatException("It is none of the three.");
+        }
+        catch (Exception exception) when (exception is ArgumentException or FormatException)
+        {
+            // The message repeats neither the source nor the driver's error, since either may contain a password.
+            throw new SourceException(
+                "The database must be given as host=... user=... dbname=..., or as postgres://user@host/database. Known settings: "
+                    + $"{string.Join(", ", Names.Keys)}.", exception);
+        }
+    }
+
+    /// <summary>The database and its host, and nothing that may be secret.</summary>
+    /// <exception cref="SourceException">The source has no known format.</exception>
+    public static string Describe(string source)
+    {
+        var settings = new NpgsqlConnectionStringBuilder(ToConnectionString(source));
+        return $"database {settings.Database ?? settings.Username} on {settings.Host}";
+    }
+
+    private static IEnumerable<(string Key, string Value)> PairsOf(Uri address)
+    {
+        var user = address.UserInfo.Split(':', 2);
+        IEnumerable<(string Key, string Value)> pairs =
+        [
+            ("host", address.Host),
+            ("port", address.Port > 0 ? address.Port.ToString(CultureInfo.InvariantCulture) : string.Empty),
+            ("dbname", address.AbsolutePath.TrimStart('/')),
+            ("user", user[0]),
+            ("password", user.ElementAtOrDefault(1) ?? string.Empty),
+            .. address.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries)
+                .Select(pair => pair.Split('=', 2) is [var key, var value] ? (key, value) : throw new FormatException("A setting has no value.")),
+        ];
+        return pairs.Select(pair => (pair.Key, Uri.UnescapeDataString(pair.Value)));
+    }
+
+    /// <summary>
+    /// Parses key=value settings of PostgreSQL's tools; null for other text. A connection string of Npgsql differs by its keys, or by a ';' in the host.
+    /// </summary>
+    private static List<(string Key, string Value)>? PairsOf(string source)
+    {
+        var matches = Setting().Matches(source);
+        var pairs = matches
+            .Select(
+                match => (Key: match.Groups["key"].Value, Value: Escape().Replace(match.Groups["quoted"].Value + match.Groups["plain"].Value, "${character}")))
+            .ToList();
+        return matches.Sum(match => match.Length) == source.Length
+            && pairs.TrueForAll(pair => Names.ContainsKey(pair.Key) && !(pair.Key == "host" && pair.Value.Contains(';', StringComparison.Ordinal)))
+            ? pairs
+            : null;
+    }
+
+    private static string FromPairs(IEnumerable<(string Key, string Value)> pairs, SslMode unlessSaid)
+    {
+        var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = unlessSaid };
+
+        // Bayou's own store follows Npgsql's rules instead, which its existing configurations rely on.
+        var isOldDriver = unlessSaid == SslMode.Require;
+        if (isOldDriver && Environment.GetEnvironmentVariable("PGSSLMODE") is { Length: > 0 } mode)
+        {
+            settings.SslMode = ModeOf(mode);
+        }
+
+        foreach (var (key, value) in pairs)
+        {
+            var name = Names.GetValueOrDefault(key) ?? throw new FormatException("A setting is not known.");
+            if (value.Length > 0)
+            {
+                settings[name] = key == "sslmode" ? ModeOf(value) : value;
+            }
+        }
+
+        if (isOldDriver)
+        {
+            SettleEncryption(settings);
+        }
+
+        return settings.ConnectionString;
+    }
+
+    private static SslMode ModeOf(string value) =>
+        Enum.TryParse<SslMode>(value.Replace("-", string.Empty, StringComparison.Ordinal), ignoreCase: true, out var mode)
+            ? mode
+            : throw new SourceException($"The sslmode of the database is disable, allow, prefer, require, verify-ca or verify-full, not \"{value}\"");
+
+    /// <summary>Resolves the TLS settings that depend on each other as the old driver did, which Npgsql does not.</summary>
+    private static void SettleEncryption(NpgsqlConnectionStringBuilder settings)
+    {
+        if (settings.Host!.StartsWith('/'))
+        {
+            // PostgreSQL does not encrypt connections over Unix sockets.
+            settings.SslMode = SslMode.Disable;
+        }
+
+        if (settings.SslMode == SslMode.Require && File.Exists(settings.RootCertificate ?? Environment.GetEnvironmentVariable("PGSSLROOTCERT")))
+        {
+            settings.SslMode = SslMode.VerifyCA;
+        }
+
+        if (settings.SslMode is SslMode.VerifyCA or SslMode.VerifyFull && settings.RootCertificate is { } root && !File.Exists(root))
+        {
+            throw new SourceException($"The root certificate of the database (sslrootcert) is not there: {root}");
+        }
+
+        if (!File.Exists(settings.SslCertificate))
+        {
+            // Connects without a client certificate; the database decides whether that is allowed.
+            (settings.SslCertificate, settings.SslKey) = (null, null);
+        }
+    }
+
+    [GeneratedRegex(@"\G\s*(?<key>\w+)\s*=\s*('(?<quoted>(\\.|[^'\\])*)'|(?<plain>(\\.|[^\s'\\])(\\.|[^\s\\])*)?)(\s+|$)", RegexOptions.ExplicitCapture, 1000)]
+    private static partial Regex Setting();
+
+    [GeneratedRegex(@"\\(?<character>.)", RegexOptions.ExplicitCapture, 1000)]
+    private static partial Regex Escape();
+}

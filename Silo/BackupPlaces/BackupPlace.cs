@@ -1,0 +1,49 @@
+using System.CommandLine;
+using Bayou.Grains.Backups;
+
+namespace Bayou.Silo.BackupPlaces;
+
+/// <summary>The options that choose what to take from a repository of backups.</summary>
+internal sealed class BackupPlace
+{
+    private readonly Option<string?> _account = new("--account") { Description = "Only the streams of this account; $G is that of clients without one" };
+    private readonly Option<string?> _stream = new("--stream") { Description = "Only this stream or channel" };
+    private readonly Option<string?> _generation = new("--generation") { Description = "Name of a generation (default: the newest)", HelpName = "name" };
+
+    /// <summary>Whether a place is a directory or a bucket, and not a single file.</summary>
+    public static bool IsRepository(string place, IBackupFiles files) =>
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || files.IsFolder(place);
+
+    public static IBackupFolder Open(string place, IBackupFiles files) =>
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? BucketFolder.Open(place)
+        : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
+        : files.OpenFolder(place);
+
+    /// <summary>Reads every piece of a generation.</summary>
+    /// <exception cref="IOException">One is missing or damaged.</exception>
+    public static async Task RequireWholeAsync(SavedGeneration generation)
+    {
+        if (await generation.VerifyAsync([]) is [_, ..] faults)
+        {
+            throw new IOException($"Generation {generation.Name} cannot be restored, and nothing was changed:\n{string.Join('\n', faults.Take(20))}");
+        }
+    }
+
+    public Command AddTo(Command command)
+    {
+        command.Options.Add(_generation);
+        command.Options.Add(_account);
+        command.Options.Add(_stream);
+        return command;
+    }
+
+    /// <summary>Whether the command line asks for a generation, or a part of one.</summary>
+    public bool IsChosen(ParseResult parse) => (parse.GetValue(_generation) ?? parse.GetValue(_account) ?? parse.GetValue(_stream)) is not null;
+
+    public async Task<SavedGeneration> SelectAsync(ParseResult parse, IBackupFolder folder) =>
+        Select(parse, await new BackupRepository(folder).OpenAsync(parse.GetValue(_generation)));
+
+    public SavedGeneration Select(ParseResult parse, SavedGeneration backup) => (parse.GetValue(_generation) ?? backup.Name) == backup.Name
+        ? backup.Select(parse.GetValue(_account), parse.GetValue(_stream))
+        : throw new IOException("A file has no generations. Leave --generation out.");
+}

@@ -1,0 +1,25 @@
+using Bayou.Grains.Backups;
+
+namespace Bayou.Silo.BackupPlaces;
+
+/// <summary>The files and directories in which commands keep backups. Failures are those of <see cref="File"/>.</summary>
+internal interface IBackupFiles
+{
+    bool IsFolder(string path);
+
+    /// <summary>A repository in a directory, which need not exist yet.</summary>
+    IBackupFolder OpenFolder(string path);
+
+    Stream OpenRead(string path);
+
+    /// <summary>Creates a file, or empties it. No other command can open it until the stream is closed.</summary>
+    Stream Create(string path);
+
+    /// <summary>Makes durable what was written to a stream from <see cref="Create"/>.</summary>
+    void Sync(Stream file);
+
+    /// <summary>Renames a file, in place of any file of the new name.</summary>
+    void Replace(string source, string target);
+
+    void Delete(string path);
+}

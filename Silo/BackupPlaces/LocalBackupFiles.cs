@@ -1,0 +1,21 @@
+using Bayou.Grains.Backups;
+
+namespace Bayou.Silo.BackupPlaces;
+
+/// <summary>Backups in the file system of this machine.</summary>
+internal sealed class LocalBackupFiles : IBackupFiles
+{
+    public bool IsFolder(string path) => Directory.Exists(path);
+
+    public IBackupFolder OpenFolder(string path) => new DirectoryFolder(path);
+
+    public Stream OpenRead(string path) => File.OpenRead(path);
+
+    public Stream Create(string path) => File.Create(path);
+
+    public void Sync(Stream file) => ((FileStream)file).Flush(flushToDisk: true);
+
+    public void Replace(string source, string target) => File.Move(source, target, overwrite: true);
+
+    public void Delete(string path) => File.Delete(path);
+}

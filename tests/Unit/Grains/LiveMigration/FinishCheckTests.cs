@@ -1,0 +1,56 @@
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.LiveMigration;
+using Bayou.Import.RunningServer;
+using Xunit;
+
+namespace Bayou.Unit.Grains.LiveMigration;
+
+[Trait("Features", "J3")]
+public sealed class FinishCheckTests
+{
+    private static readonly SourceState Quiet = new() { Channels = [new MonitoredChannel { Name = "a", LastSeq = 7, Msgs = 3 }] };
+
+    [Fact]
+    public void NothingStandsInTheWay_WhenAllMessagesAreCopied() => Assert.Empty(Find(Quiet));
+
+    [Fact]
+    public void Obstacle_IsNamed()
+    {
+        Assert.StartsWith("Messages are still to come, in a.", Find(Quiet, last: 6), StringComparison.Ordinal);
+        Assert.StartsWith("The other server has lost messages that are here", Find(Quiet, last: 8), StringComparison.Ordinal);
+        Assert.StartsWith("Channels of the other server are not copied: b.", Find(Quiet, missing: "b"), StringComparison.Ordinal);
+        Assert.EndsWith(": c1, c2, c3, c4, c5 and 2 more.", FinishCheck.FindClients(Quiet with { Clients = ["c1", "c2", "c3", "c4", "c5", "c6", "c7"] }),
+            StringComparison.Ordinal);
+        Assert.Null(FinishCheck.FindClients(Quiet));
+        Assert.StartsWith("No answer: nobody can say", Find(new SourceState { Problem = "No answer" }), StringComparison.Ordinal);
+    }
+
+    /// <summary>Expired messages never arrive, and clients could never move.</summary>
+    [Fact]
+    public void MessagesThatHaveExpired_AreNotWaitedFor() =>
+        Assert.Empty(Find(new SourceState { Channels = [new MonitoredChannel { Name = "a", LastSeq = 7 }] }, last: 0));
+
+    [Fact]
+    public void Durables_AreFoundWithTheirNames()
+    {
+        var channel = new MonitoredChannel
+        {
+            Name = "a",
+            Subscriptions =
+            [
+                new MonitoredSubscription { ClientId = "ann", DurableName = "d", IsDurable = true, LastSent = 5 },
+                new MonitoredSubscription { ClientId = "bob", DurableName = "d", IsDurable = true, LastSent = 6, PendingCount = 2 },
+                new MonitoredSubscription { ClientId = "bob", QueueName = "plain", LastSent = 6 },
+                new MonitoredSubscription { ClientId = "ann", QueueName = "d:group", IsDurable = true, LastSent = 3, PendingCount = 1 },
+                new MonitoredSubscription { ClientId = "bob", QueueName = "d:group", IsDurable = true, LastSent = 4, PendingCount = 1 },
+            ],
+        };
+        Assert.Equal(
+            [("ann", "d", "", 5UL, 0, 0), ("bob", "d", "", 6, 2, 1), ("bob", "d", "group", 4, 2, 1)],
+            DurableHandover.DurablesOf(channel).Select(static durable =>
+                (durable.ClientId, durable.DurableName, durable.QueueGroup, durable.LastSent, durable.PendingCount, durable.Pending.Count)));
+    }
+
+    private static string Find(SourceState source, ulong last = 7, params string[] missing) =>
+        string.Join(' ', FinishCheck.FindObstacles([new ChannelStats("a", 1, 1, 1, last, 0, [])], missing, source));
+}
