@@ -103,8 +103,8 @@ public static class GrainServices
         services.AddSingleton<IBucketAdministration, BucketAdministration>();
         services.AddSingleton<IObjectAdministration, ObjectAdministration>();
         services.AddSingleton<OldServer>();
-        services.AddSingleton<StreamTakeover>();
-        services.AddSingleton<IMirrorAdministration, MirrorAdministration>();
+        services.AddSingleton<LiveStreamMigrationFinish>();
+        services.AddSingleton<ILiveMigrationAdministration, LiveMigrationAdministration>();
         services.AddSingleton<IRestoreAdministration, RestoreAdministration>();
         services.AddSingleton<IKeyAdministration, KeyCensus>();
         services.AddSingleton<IBackupSource, BackupAdministration>();

@@ -28,7 +28,7 @@ internal sealed partial class Replica
     {
         if (!_isRetired)
         {
-            _worker.Outbox.Add(Group, message);
+            _worker.OutgoingFrames.Add(Group, message);
         }
     }
 

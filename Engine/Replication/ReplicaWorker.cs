@@ -9,14 +9,15 @@ namespace Bayou.Replication;
 
 /// <summary>
 /// Runs the tasks of many replicas one at a time. It runs all queued tasks, then lets each replica that they touched pass its writes to the journal and its
-/// messages to the outbox, so that work that arrived together is written and sent together. It has no thread of its own, and borrows one while there is work.
+/// messages to its frames, so that work that arrived together is written and sent together. It has no thread of its own, and borrows one while there is work.
 /// </summary>
 /// <param name="number">The worker's index among the workers of the silo.</param>
 /// <param name="scheduler">Lends threads to the worker.</param>
-/// <param name="outbox">Collects messages for other silos.</param>
+/// <param name="outgoing">Collects messages for other silos.</param>
 /// <param name="fail">Stops the process.</param>
 /// <param name="mayBlock">Any task may block, so none runs on the caller's thread.</param>
-internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Outbox outbox, Action<Exception> fail, bool mayBlock = false) : IThreadPoolWorkItem
+internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, OutgoingFrames outgoing, Action<Exception> fail, bool mayBlock = false)
+    : IThreadPoolWorkItem
 {
     /// <summary>
     /// The most tasks that a caller's thread runs before it leaves the rest to the scheduler. That thread has other work waiting, and without a limit it would
@@ -36,7 +37,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly EarlyVotes _earlyVotes = new();
     private int _isScheduled;
 
-    /// <summary>The thread that runs the tasks of a round whose outbox is not flushed yet; 0 for none.</summary>
+    /// <summary>The thread that runs the tasks of a round whose frames are not sent yet; 0 for none.</summary>
     private int _thread;
 
     /// <summary>A task that was taken out of the inbox and has not run yet.</summary>
@@ -46,7 +47,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     public int Number => number;
 
     /// <summary>Messages from the replicas of this worker to other silos.</summary>
-    public Outbox Outbox => outbox;
+    public OutgoingFrames OutgoingFrames => outgoing;
 
     /// <summary>Memberships that the groups of this worker share.</summary>
     public MembershipPool Memberships { get; } = new();
@@ -93,7 +94,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     {
         if (_thread == Environment.CurrentManagedThreadId)
         {
-            outbox.Add(target, lane, kind, content);
+            outgoing.Add(target, lane, kind, content);
         }
         else
         {
@@ -376,7 +377,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
 
         _touched.Clear();
         _thread = 0;
-        outbox.Flush();
+        outgoing.Flush();
         return _held is null && left > 0;
     }
 }

@@ -37,10 +37,10 @@ internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock =
     }
 }
 
-/// <summary>Puts an item for another silo into the worker's outbox.</summary>
+/// <summary>Puts an item for another silo into the worker's outgoing frames.</summary>
 internal sealed class Sending(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content) : WorkerTask
 {
-    public override void Run(ReplicaWorker worker) => worker.Outbox.Add(target, lane, kind, content);
+    public override void Run(ReplicaWorker worker) => worker.OutgoingFrames.Add(target, lane, kind, content);
 }
 
 /// <summary>Something for a replica to do on its worker.</summary>

@@ -63,18 +63,18 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     {
         var (message, expected) = (next.Message, cursor.Next);
         var step = cursor.Take(message.Sequence, message.Timestamp);
-        if (step == CopyStep.AppendBehindGap)
+        if (step == CursorVerdict.AppendBehindGap)
         {
             // This is the feed's first new message, so no message is waiting in the places list.
             await SkipAsync(expected, message, places);
         }
 
-        if (step is CopyStep.Append or CopyStep.AppendBehindGap)
+        if (step is CursorVerdict.Append or CursorVerdict.AppendBehindGap)
         {
             places.Add(new ChannelSlot(message, IsMissing: false));
         }
 
-        return step != CopyStep.AskAgain;
+        return step != CursorVerdict.AskAgain;
     }
 
     /// <summary>

@@ -28,12 +28,12 @@ internal sealed class CopyCursor(ulong last, long timestamp)
     public void OnSubscribed() => _isFirst = true;
 
     /// <exception cref="SourceException">The other server does not have what was copied from it.</exception>
-    public CopyStep Take(ulong sequence, long time)
+    public CursorVerdict Take(ulong sequence, long time)
     {
         if (sequence <= _last)
         {
             return time <= _timestamp
-                ? CopyStep.Ignore
+                ? CursorVerdict.Ignore
                 : throw new SourceException(
                     $"message {sequence} of the other server is newer than message {_last} here: it has lost messages, or is not the server that was copied");
         }
@@ -42,16 +42,16 @@ internal sealed class CopyCursor(ulong last, long timestamp)
         if (isBehindGap && !(_isFirst && _isMissed))
         {
             _isMissed = true;
-            return CopyStep.AskAgain;
+            return CursorVerdict.AskAgain;
         }
 
         (_isFirst, _isMissed, _last, _timestamp) = (false, false, sequence, Math.Max(_timestamp, time));
-        return isBehindGap ? CopyStep.AppendBehindGap : CopyStep.Append;
+        return isBehindGap ? CursorVerdict.AppendBehindGap : CursorVerdict.Append;
     }
 }
 
 /// <summary>The ways in which a copy handles a message from the other server.</summary>
-internal enum CopyStep
+internal enum CursorVerdict
 {
     /// <summary>The message comes next.</summary>
     Append,

@@ -48,7 +48,7 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
         }
 
         // Any client may join a queue group, and the other server may have forgotten the group's last client.
-        var client = durable.QueueGroup.Length > 0 ? $"{Mirror.ClientPrefix}handover" : durable.ClientId;
+        var client = durable.QueueGroup.Length > 0 ? $"{LiveChannelMigration.ClientPrefix}handover" : durable.ClientId;
         await using var session = await SourceSession.ConnectAsync(streaming.Mirror!.Servers, streaming.MirroredClusterId, client, CancellationToken.None);
         await using var feed = await session.SubscribeAsync(new FeedRequest
         {

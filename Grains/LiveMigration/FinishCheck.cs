@@ -8,7 +8,7 @@ internal static class FinishCheck
 {
     private const int MaxNamed = 5;
 
-    /// <summary>Lists the obstacles to finishing the mirrors.</summary>
+    /// <summary>Lists the obstacles to finishing the copies.</summary>
     /// <param name="copies">The channels that are to be finished.</param>
     /// <param name="missing">Channels of the other server that should be copied, and are not.</param>
     /// <param name="source">The other server.</param>

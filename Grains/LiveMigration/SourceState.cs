@@ -9,7 +9,7 @@ internal sealed record SourceState
     /// <summary>The other server's channels that should be copied.</summary>
     public IReadOnlyList<MonitoredChannel> Channels { get; init; } = [];
 
-    /// <summary>Clients connected to the other server, not counting the mirror's own.</summary>
+    /// <summary>Clients connected to the other server, not counting those of the migration itself.</summary>
     public IReadOnlyList<string> Clients { get; init; } = [];
 
     /// <summary>Why the state is unknown; null if it is known.</summary>
@@ -40,7 +40,7 @@ internal sealed record SourceState
                 Channels = [.. (await monitor.ReadChannelsAsync(CancellationToken.None)).Where(channel => options.Includes(channel.Name))],
                 Clients =
                     [.. (await monitor.ListClientsAsync(CancellationToken.None))
-                        .Where(static client => !client.StartsWith(Mirror.ClientPrefix, StringComparison.Ordinal))],
+                        .Where(static client => !client.StartsWith(LiveChannelMigration.ClientPrefix, StringComparison.Ordinal))],
             };
         }
         catch (SourceException exception)

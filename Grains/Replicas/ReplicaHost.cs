@@ -85,7 +85,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _workers =
         [
             .. Enumerable.Range(0, environment.Workers)
-                .Select(number => new ReplicaWorker(number, environment.Scheduler, new Outbox(peers, liveness, environment.Network), fail, store.IsRemote)),
+                .Select(number => new ReplicaWorker(
+                    number, environment.Scheduler, new OutgoingFrames(peers, liveness, environment.Network), fail, store.IsRemote)),
         ];
         _unclaimed = new UnclaimedGroups(store);
         _channels =

@@ -107,7 +107,7 @@ internal static class ServerHost
             : services;
     }
 
-    /// <summary>Adds the services that deliver from channels, and those that copy into them (stream feeds, mirror).</summary>
+    /// <summary>Adds the services that deliver from channels, and those that copy into them (mirrors, sources, moves, live migration).</summary>
     private static IServiceCollection AddChannels(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddChannelServices().AddSingleton<ILocalGateway>(static provider => provider.GetRequiredService<StanGateway>());
@@ -118,12 +118,12 @@ internal static class ServerHost
 
         if (options.Streaming.Mirror is { CopiesChannels: true })
         {
-            services.AddHostedService<Mirror>();
+            services.AddHostedService<LiveChannelMigration>();
         }
 
         if (options.Streaming.Mirror is { CopiesStreams: true })
         {
-            services.AddHostedService<StreamMirror>();
+            services.AddHostedService<LiveStreamMigration>();
         }
 
         if (options.Streaming.IsPartitioned)

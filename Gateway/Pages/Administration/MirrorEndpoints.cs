@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The page and the action for channels that mirror those of another server.</summary>
-internal sealed class MirrorEndpoints(IMirrorAdministration administration)
+internal sealed class MirrorEndpoints(ILiveMigrationAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/mirror</c> and <c>POST /bayou/mirror/finish</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)

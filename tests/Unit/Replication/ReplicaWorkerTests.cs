@@ -22,7 +22,7 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler, IPeerNetwork
         var peers = new PeerDirectory(new PeerDirectory.ClusterSnapshot("a", Guid.Empty, new SiloStart(1, 0))
             .With([KeyValuePair.Create(Other, new PeerIdentity("b", Guid.Empty))], Other));
         _worker =
-            new ReplicaWorker(0, this, new Outbox(peers, new PeerLiveness(TimeSpan.FromMilliseconds(500)), this),
+            new ReplicaWorker(0, this, new OutgoingFrames(peers, new PeerLiveness(TimeSpan.FromMilliseconds(500)), this),
                 static exception => Assert.Fail($"{exception}"));
     }
 

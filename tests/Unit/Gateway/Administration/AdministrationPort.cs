@@ -24,7 +24,7 @@ internal sealed class AdministrationPort
 
     public FakeBucketAdministration Buckets { get; init; } = new();
 
-    public FakeMirrorAdministration Mirror { get; init; } = new();
+    public FakeLiveMigrationAdministration Mirror { get; init; } = new();
 
     public FakeBackupAdministration Backups { get; init; } = new();
 
@@ -93,7 +93,7 @@ internal sealed class AdministrationPort
             .AddSingleton<IMessageAdministration>(Messages)
             .AddSingleton<IBucketAdministration>(Buckets)
             .AddSingleton<IObjectAdministration>(new FakeObjectAdministration())
-            .AddSingleton<IMirrorAdministration>(Mirror)
+            .AddSingleton<ILiveMigrationAdministration>(Mirror)
             .AddSingleton<IBackupAdministration>(Backups)
             .AddSingleton(new ServerIdentity("test", default))
             .AddSingleton(new StreamingOptions())

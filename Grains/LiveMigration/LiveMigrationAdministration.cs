@@ -8,10 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.LiveMigration;
 
-/// <summary>Compares the mirrors with the other server, and finishes them: channels one at a time, each on its leader, and streams.</summary>
-public sealed partial class MirrorAdministration(
-    ReplicaHost host, IGrainFactory grains, StreamingOptions streaming, StreamTakeover streams, TimeProvider time, ILogger<MirrorAdministration> logger)
-    : IMirrorAdministration
+/// <summary>Compares the copies with the other server, and finishes them: channels one at a time, each on its leader, and streams.</summary>
+public sealed partial class LiveMigrationAdministration(
+    ReplicaHost host, IGrainFactory grains, StreamingOptions streaming, LiveStreamMigrationFinish streams, TimeProvider time,
+    ILogger<LiveMigrationAdministration> logger) : ILiveMigrationAdministration
 {
     private readonly DurableHandover _durables = new(streaming, time);
 
@@ -41,7 +41,7 @@ public sealed partial class MirrorAdministration(
             return await FinishChannelsAsync(channel, force, dryRun);
         }
 
-        // No stream is opened while something stands against the channels.
+        // No stream is finished unless the channels can be finished too.
         var checkedChannels = await FinishChannelsAsync(channel: null, force, dryRun: true);
         var ofStreams = checkedChannels.Outcome is AdminOutcome.Done or AdminOutcome.Unchanged ? await TryFinishStreamsAsync(null, force, dryRun) : null;
         if (checkedChannels.Outcome != AdminOutcome.Done || ofStreams is { Outcome: not AdminOutcome.Done })
@@ -126,7 +126,7 @@ public sealed partial class MirrorAdministration(
     private static AdminResult Unavailable(string reason) =>
         new() { Outcome = AdminOutcome.Unavailable, Message = $"{reason} Ask again; channels that are finished stay so." };
 
-    /// <summary>The channels without the streams: a mirror of JetStream is a copy too, and must stay one.</summary>
+    /// <summary>Lists the channels, but not JetStream's mirrors: they are marked as copies too, and must not be finished.</summary>
     private async Task<IReadOnlyList<ChannelStats>> ListAsync() =>
     [
         .. (await grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(ChannelPattern.All, offset: 0, limit: int.MaxValue)).Items

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.LiveMigration;
 
 /// <summary>Compares the streams that are moving in with the old server, and opens them for clients once that server is quiet and equal.</summary>
-public sealed partial class StreamTakeover(
-    OldServer server, IGrainFactory grains, TimeProvider time, ILogger<StreamTakeover> logger, IRemoteStreams? remote = null)
+public sealed partial class LiveStreamMigrationFinish(
+    OldServer server, IGrainFactory grains, TimeProvider time, ILogger<LiveStreamMigrationFinish> logger, IRemoteStreams? remote = null)
 {
     private const int MaxAtOnce = 32;
 
@@ -31,7 +31,7 @@ public sealed partial class StreamTakeover(
             new() { Name = new ChannelKey(account, "*").ToString(), Stage = MirrorStage.None, LastSeq = 0, Messages = 0, Problem = problem };
     }
 
-    /// <summary>Checks one stream or all, and opens them unless something stands against it.</summary>
+    /// <summary>Checks one stream or all, and opens them unless the check finds an obstacle.</summary>
     /// <returns>Null if there is no such stream.</returns>
     internal async Task<AdminResult?> FinishAsync(string? only, bool force, bool dryRun)
     {
@@ -104,7 +104,7 @@ public sealed partial class StreamTakeover(
         ? pair
         : pair with { Stats = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(new StreamQuestion())) };
 
-    /// <summary>Waits until the copies have what the old server had a moment ago, and for as long as it takes to see that it is quiet.</summary>
+    /// <summary>Waits until the copies have what the old server had a moment ago, and at least for <see cref="QuietTime"/>.</summary>
     private async Task<StreamPair[]> WaitForCopiesAsync(StreamPair[] pairs)
     {
         var (begun, quiet) = (time.GetTimestamp(), Task.Delay(QuietTime, time));

@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces.Administration;
 namespace Bayou.Unit.Gateway.Administration;
 
 /// <summary>One copied channel, which notes the requested changes.</summary>
-internal sealed class FakeMirrorAdministration : IMirrorAdministration
+internal sealed class FakeLiveMigrationAdministration : ILiveMigrationAdministration
 {
     public List<string> Asked { get; } = [];
 

@@ -17,8 +17,8 @@ namespace Bayou.Grains.LiveMigration;
 /// Keeps the copies of another server's channels up to date. Every silo copies the channels that it leads, so a new leader goes on behind the last message that
 /// is here. Checks for work once a second.
 /// </summary>
-public sealed partial class Mirror(
-    ReplicaHost host, StreamingOptions streaming, TimeProvider time, ILogger<Mirror> logger, PayloadCipher? cipher = null) : BackgroundService
+public sealed partial class LiveChannelMigration(
+    ReplicaHost host, StreamingOptions streaming, TimeProvider time, ILogger<LiveChannelMigration> logger, PayloadCipher? cipher = null) : BackgroundService
 {
     /// <summary>Prefix of client ids on the other server.</summary>
     internal const string ClientPrefix = "bayou-mirror-";

@@ -8,7 +8,7 @@ namespace Bayou.Replication.Peers;
 /// <summary>
 /// Messages of one worker to other silos in one round: a frame per silo and lane, so that the messages of many groups travel together. Used by its worker only.
 /// </summary>
-internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNetwork network)
+internal sealed class OutgoingFrames(PeerDirectory peers, PeerLiveness liveness, IPeerNetwork network)
 {
     /// <summary>A frame is sent before it grows beyond this; a single larger message goes alone.</summary>
     private const int TargetFrameBytes = 256 * 1024;

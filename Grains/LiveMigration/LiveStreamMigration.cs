@@ -13,8 +13,8 @@ namespace Bayou.Grains.LiveMigration;
 /// Keeps the copies of another server's streams up to date, by its list of streams for each account. The leader of the metadata creates, changes and deletes
 /// the copies, and every silo fills those that it leads. A stream in which nothing has changed costs no request of its own.
 /// </summary>
-public sealed partial class StreamMirror(
-    ReplicaHost host, OldServer server, IGrainFactory grains, IHostApplicationLifetime application, TimeProvider time, ILogger<StreamMirror> logger)
+public sealed partial class LiveStreamMigration(
+    ReplicaHost host, OldServer server, IGrainFactory grains, IHostApplicationLifetime application, TimeProvider time, ILogger<LiveStreamMigration> logger)
     : BackgroundService
 {
     /// <summary>Streams of one account that are read at a time. Each may have some megabytes under way, all on one connection.</summary>
