@@ -371,9 +371,9 @@ internal sealed class ChannelRegistry(
         channel.Replica.RenewalWanted = reports.Renew;
         channel.Replica.Settled = reports.Settle;
         channel.Led = onLed;
-        channel.Full = notices.Full;
-        channel.Unused = notices.Unused;
-        channel.Ended = reports.Delete;
+        channel.Trims.Full = notices.Full;
+        channel.Ending.Unused = notices.Unused;
+        channel.Ending.Ended = reports.Delete;
         _byGroup[placement.Group] = channel;
 
         // At a start the log of the metadata opens a deleted channel again, on another worker than its successor and perhaps later.
@@ -395,7 +395,7 @@ internal sealed class ChannelRegistry(
     {
         if (channel.Stream is { Retention: not StreamRetention.Limits } stream)
         {
-            channel.Replica.Guard(_copiers.Of(stream.Name), copiers => channel.Copiers = copiers);
+            channel.Replica.Guard(_copiers.Of(stream.Name), copiers => channel.Removals.Copiers = copiers);
         }
     }
 

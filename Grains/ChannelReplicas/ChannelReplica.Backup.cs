@@ -42,7 +42,7 @@ public sealed partial class ChannelReplica
 
     /// <summary>Whether publishers may repeat the id of a message before a sequence. Does not wait for the stream to be read: until then they may.</summary>
     internal Task<bool> HasIdsBeforeAsync(ulong sequence) =>
-        _replica.QueryAsync(() => _stream is not null && (_tail?.Stream ?? _known)?.HasIdsBefore(sequence, NowNanoseconds) != false);
+        _replica.QueryAsync(() => _stream is not null && TailReader.Current?.HasIdsBefore(sequence, NowNanoseconds) != false);
 
     /// <summary>Opens a reader at a sequence. With <paramref name="withTrimmed"/> it also reads trimmed messages of the duplicate window. Any thread.</summary>
     internal IBatchReader OpenAt(ulong first, bool withTrimmed)
@@ -57,7 +57,7 @@ public sealed partial class ChannelReplica
     /// <summary>Reads the ids within the duplicate window whose messages are gone, between two sequences. Reads from the disk, so not on the worker.</summary>
     internal GoneIdPage ReadGoneIds(ulong after, ulong until = ulong.MaxValue)
     {
-        if (WindowStart is not { } since || (FirstSequence == 1 && _removed.Count == 0))
+        if (WindowStart is not { } since || (FirstSequence == 1 && Committed.Removed.Count == 0))
         {
             return new GoneIdPage([], ulong.MaxValue);
         }

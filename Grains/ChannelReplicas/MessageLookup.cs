@@ -24,15 +24,15 @@ internal static class MessageLookup
             }
 
             var message = Read(channel, sequence);
-            if (message is not null && channel.IsOverdue(message.Headers, message.Timestamp, TimeSpan.Zero))
+            if (message is not null && channel.Timers.IsOverdue(message.Headers, message.Timestamp, TimeSpan.Zero))
             {
                 // Hiding it would not do: a client that then creates the key again would be told that it exists.
-                await channel.RunTimersAsync();
+                await channel.Timers.RunAsync();
             }
 
             if (channel.NextHeld(sequence) == sequence)
             {
-                return message is null || channel.HasExpired(message.Headers, message.Timestamp) ? StoredMessage.None : message;
+                return message is null || channel.Timers.HasExpired(message.Headers, message.Timestamp) ? StoredMessage.None : message;
             }
 
             if (query is { Subject: null, Since: 0 })

@@ -165,7 +165,7 @@ internal static class MessageScans
 
         public bool TryAdd(in Record record)
         {
-            if (channel.HasExpired(record.Headers, record.Timestamp))
+            if (channel.Timers.HasExpired(record.Headers, record.Timestamp))
             {
                 return false;
             }

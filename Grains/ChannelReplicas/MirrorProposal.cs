@@ -15,7 +15,7 @@ internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ul
 
     public override void Release(List<Proposal> due)
     {
-        if (!channel.Holds(this))
+        if (!channel.Waiting.Defers(this))
         {
             due.Add(this);
         }
@@ -23,13 +23,13 @@ internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ul
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        if (channel.RefuseMirror(firstSequence, isBatch: batch is not null) is { } refusal)
+        if (channel.Mirroring.Refuse(firstSequence, isBatch: batch is not null) is { } refusal)
         {
             Fail(refusal);
             return false;
         }
 
-        channel.PrepareMirror(firstSequence, batch, term, commands);
+        channel.Mirroring.Prepare(firstSequence, batch, term, commands);
         return true;
     }
 

@@ -23,7 +23,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override bool MayBlock => batch.Length >= LargeBatchBytes;
 
-    public override int? UnsyncedMessages => channel.UnsyncedMessagesOf(Header);
+    public override int? UnsyncedMessages => channel.Publishes.UnsyncedMessagesOf(Header);
 
     /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>
     public RecordBatch Header { get; } = header;
@@ -41,11 +41,11 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         copy._isTaken = true;
     }
 
-    public override void Release(List<Proposal> due) => channel.Sequence(this, due);
+    public override void Release(List<Proposal> due) => channel.Publishes.Sequence(this, due);
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        if (channel.Refuse(this) is { } reason)
+        if (channel.Publishes.Refuse(this) is { } reason)
         {
             Fail(new ReplicaUnavailableException($"The {channel.Name.Described} takes no messages of clients: {reason}.") { Reason = reason });
             return false;

@@ -12,7 +12,7 @@ internal sealed class PurgeProposal(Replica replica, ChannelReplica channel, ulo
 
     public override void Release(List<Proposal> due)
     {
-        if (!channel.Holds(this))
+        if (!channel.Waiting.Defers(this))
         {
             due.Add(this);
         }
@@ -20,7 +20,7 @@ internal sealed class PurgeProposal(Replica replica, ChannelReplica channel, ulo
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        if (channel.TakeBelow(before) is not { } trim)
+        if (channel.Trims.TakeBelow(before) is not { } trim)
         {
             _applied.TrySetResult(false);
             return false;

@@ -22,7 +22,7 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
 
     public override void Release(List<Proposal> due)
     {
-        if (!channel.Holds(this))
+        if (!channel.Waiting.Defers(this))
         {
             due.Add(this);
         }

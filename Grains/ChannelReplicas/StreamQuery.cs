@@ -14,7 +14,7 @@ internal sealed class StreamQuery<T>(Replica replica, ChannelReplica channel, Fu
 
     public override void Release(List<Proposal> due)
     {
-        if (!channel.Holds(this))
+        if (!channel.Waiting.Defers(this))
         {
             due.Add(this);
         }

@@ -33,7 +33,7 @@ internal sealed partial class ChannelDeliveries(
         _onEnded = onEnded;
         _listening = channel.ListenForEnd(End);
         channel.Replica.Leaving = LeaveAsync;
-        channel.HasReceivers = () => Consumers.HaveReceivers;
+        channel.Ending.HasReceivers = () => Consumers.HaveReceivers;
         _inherited = channel.QueryAsync(static machine => machine.LastSequence);
         _ = ResumeAsync();
         _ = Consumers.ResumeAsync();
@@ -185,7 +185,7 @@ internal sealed partial class ChannelDeliveries(
     {
         _isOver = true;
         _listening?.Dispose();
-        channel.HasReceivers = static () => false;
+        channel.Ending.HasReceivers = static () => false;
         channel.Replica.Leaving = static () => Task.CompletedTask;
         _onEnded();
     }

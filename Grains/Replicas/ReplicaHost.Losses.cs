@@ -27,7 +27,7 @@ public sealed partial class ReplicaHost
             _services.Scheduler.RunLong(LeaveOutUnsyncedAsync);
         }
 
-        ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.LostCount > 0)];
+        ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.Gaps.LostCount > 0)];
         if (suspects.Length == 0)
         {
             return;
@@ -36,7 +36,7 @@ public sealed partial class ReplicaHost
         var lost = new List<(string Channel, SequenceRange Range)>();
         foreach (var some in suspects.Chunk(MaxAtOnce))
         {
-            var ranges = await Task.WhenAll(some.Select(channel => channel.LeaveOutLostAsync(cancellation)));
+            var ranges = await Task.WhenAll(some.Select(channel => channel.Gaps.LeaveOutLostAsync(cancellation)));
             lost.AddRange(some.Zip(ranges).Where(static pair => pair.Second is not null).Select(static pair => (pair.First.Name.Shown, pair.Second!.Value)));
         }
 
@@ -48,7 +48,7 @@ public sealed partial class ReplicaHost
 
     private async Task LeaveOutUnsyncedAsync()
     {
-        ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.MayLackUnsynced)];
+        ChannelReplica[] suspects = [.. _channels.All.Where(static channel => channel.Gaps.MayLackUnsynced)];
         if (suspects.Length > 0)
         {
             LogUnsyncedLost(suspects.Length, SiloStore.MaxUnsyncedMessages);
@@ -63,7 +63,7 @@ public sealed partial class ReplicaHost
         {
             try
             {
-                await channel.LeaveOutUnsyncedAsync();
+                await channel.Gaps.LeaveOutUnsyncedAsync();
                 return true;
             }
             catch (ReplicaUnavailableException)

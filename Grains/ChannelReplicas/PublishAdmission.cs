@@ -1,0 +1,118 @@
+using System.Runtime.InteropServices;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Bayou.Replication;
+using Google.Protobuf;
+
+namespace Bayou.Grains.ChannelReplicas;
+
+/// <summary>The leader's checks of published batches: puts each gateway's batches in order, and refuses those that cannot be stored. On the worker.</summary>
+internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices services)
+{
+    /// <summary>Gateways that have been silent for <see cref="ProducerSilence"/> are forgotten only when more than this many gateways are remembered.</summary>
+    private const int MaxSilentProducers = 64;
+
+    /// <summary>No gateway repeats a batch after such a time.</summary>
+    private static readonly TimeSpan ProducerSilence = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<ulong, PublishOrder> _orders = [];
+
+    /// <summary>As the leader: adds to <c>due</c> the batches that may be proposed now, each gateway's in the order in which they were sent.</summary>
+    public void Sequence(PublishProposal batch, List<Proposal> due)
+    {
+        if (channel.Machine.IsEnded)
+        {
+            batch.Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
+            return;
+        }
+
+        if (channel.Waiting.Defers(batch))
+        {
+            return;
+        }
+
+        if (batch.Header.ProducerId == 0)
+        {
+            due.Add(batch);
+            return;
+        }
+
+        ref var order = ref CollectionsMarshal.GetValueRefOrAddDefault(_orders, batch.Header.ProducerId, out _);
+        order ??= new PublishOrder(channel.Machine, batch.Header.ProducerId);
+        if (order.Take(batch, due))
+        {
+            services.Observer.OnDeduplicated(channel.Group);
+        }
+    }
+
+    /// <summary>As the leader: why a client's batch is refused now; null if it is accepted.</summary>
+    public ReplicaUnavailability? Refuse(PublishProposal proposal)
+    {
+        ReplicaUnavailability? reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
+            : services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
+            : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
+            : channel.Quota?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
+            : null;
+        if (reason is not null)
+        {
+            OnDecided(proposal.Header);
+        }
+
+        return reason;
+    }
+
+    /// <summary>
+    /// Only batches with a producer skip the sync. Copies and the dead letters of consumers have none: they are removed elsewhere once they are stored here.
+    /// </summary>
+    public int? UnsyncedMessagesOf(in RecordBatch batch) => channel.MaySkipSync && batch.ProducerId != 0 ? batch.Count : null;
+
+    /// <summary>Notes that a batch is applied or refused, so that its gateway's next one may follow.</summary>
+    public void OnDecided(in RecordBatch batch)
+    {
+        if (_orders.TryGetValue(batch.ProducerId, out var order))
+        {
+            order.OnDecided(batch.BatchNumber);
+        }
+    }
+
+    /// <summary>From time to time: proposes to forget the gateways that have been silent for long.</summary>
+    public void ForgetSilentProducers()
+    {
+        if (channel.Machine.Producers.Count > MaxSilentProducers && SilentProducers() is { } forget)
+        {
+            channel.Replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
+        }
+    }
+
+    public void AbandonOrders()
+    {
+        foreach (var order in _orders.Values.ToArray())
+        {
+            order.Abandon();
+        }
+
+        _orders.Clear();
+    }
+
+    /// <summary>
+    /// Whether a batch is the delayed message of a NATS Streaming client, and would never be delivered here. Where acks remove messages it would be lost,
+    /// since subscribers pass over it.
+    /// </summary>
+    private bool CannotDelay(in RecordBatch batch)
+    {
+        var offset = 0;
+        return batch.TryReadAt(ref offset, 0, out var first) && MessageSchedule.IsDelayed(first) && batch.ProducerId != 0
+            && (channel.Stream is not { AllowsSchedules: true } || channel.RemovesAcknowledged);
+    }
+
+    private ForgetOrigins? SilentProducers()
+    {
+        var silentSince = channel.NowNanoseconds - (ProducerSilence.Ticks * 100);
+        var silent = channel.Machine.Producers
+            .Where(producer => producer.Value.LastTimestamp < silentSince && !_orders.ContainsKey(producer.Key))
+            .Select(producer => producer.Key)
+            .ToArray();
+        return silent.Length == 0 ? null : new ForgetOrigins { Origins = { silent } };
+    }
+}

@@ -1,0 +1,142 @@
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Replication;
+using Bayou.Storage;
+
+namespace Bayou.Grains.ChannelReplicas;
+
+/// <summary>
+/// The leader's removal of messages that no consumer or copying stream needs any more, or that are over the limit of their subject. One proposal at a time.
+/// </summary>
+internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
+{
+    private Task _removal = Task.CompletedTask;
+    private bool _isRemoving;
+
+    /// <summary>On the channel's worker: the streams that mirror or source this one.</summary>
+    public StreamCopier[] Copiers
+    {
+        get;
+        set
+        {
+            field = value;
+            if (channel.Tail?.Stream?.Interest is { } interest)
+            {
+                interest.Copiers = value;
+                RemoveDone();
+            }
+        }
+    } = [];
+
+    /// <summary>On the worker: whether the last removal is applied.</summary>
+    public bool IsIdle => _removal.IsCompletedSuccessfully;
+
+    /// <summary>As the leader: whether messages may be no longer needed, or over the limit of their subject, and no removal is under way.</summary>
+    public bool MustRemove => channel.Tail?.Stream is { MayHaveExcess: true } or { Interest.IsDue: true } && !_isRemoving && !channel.Hold.IsResting;
+
+    /// <summary>Completes when the running removal is applied: one log entry of messages that acks or lowered limits made due. Any thread.</summary>
+    public async Task WhenRemovedAsync() => await await channel.Replica.QueryAsync(() => _removal);
+
+    /// <summary>As the leader: starts or stops looking for messages that no consumer or copying stream needs, as the retention setting says.</summary>
+    public void KeepByInterest(StreamTail stream)
+    {
+        if (stream.Settings.Retention == StreamRetention.Limits)
+        {
+            stream.KeepAll();
+        }
+        else if (stream.Interest is null)
+        {
+            stream.Interest = new InterestRetention(channel.Machine, stream, log.OpenReader()) { Copiers = Copiers };
+        }
+    }
+
+    /// <summary>As the leader: tells interest retention that consumers have progressed, or were created, changed or removed.</summary>
+    public void OnConsumerCommand(ChannelCommand command)
+    {
+        if (channel.Tail?.Stream?.Interest is not { } interest)
+        {
+            return;
+        }
+
+        if (command.Progress is { } progress)
+        {
+            interest.OnProgress(progress);
+        }
+        else if ((command.CreateSubscription?.Number ?? command.ChangeConsumer?.Subscription ?? command.ResetConsumer?.Subscription
+            ?? command.RemoveSubscription?.Subscription) is > 0 and var number)
+        {
+            interest.OnConsumerChanged(number);
+        }
+        else
+        {
+            // A volatile consumer, whose number is not in its entry.
+            interest.OnConsumersChanged();
+        }
+
+        RemoveDone();
+    }
+
+    /// <summary>
+    /// Notes how far a copying stream is. Where that stream names single messages as stored, completes when they are removed: it does not name them again.
+    /// </summary>
+    public Task NoteCopiedAsync(ExcerptRequest request)
+    {
+        channel.NoteUse();
+        if (channel.Stream is not { Retention: not StreamRetention.Limits })
+        {
+            return Task.CompletedTask;
+        }
+
+        if (request.Report is { Stored.Length: > 0 })
+        {
+            return channel.RemoveAsync(stream =>
+            {
+                stream.Interest?.OnCopied(request);
+                return stream.Interest?.RemoveDone() ?? 0;
+            });
+        }
+
+        channel.Replica.Post(new WorkerAction(_ =>
+        {
+            channel.Tail?.Stream?.Interest?.OnCopied(request);
+            RemoveDone();
+        }));
+        return Task.CompletedTask;
+    }
+
+    /// <summary>As the leader: starts removing messages that are no longer needed or over their subject's limit, one proposal at a time.</summary>
+    public void RemoveDone()
+    {
+        if (MustRemove)
+        {
+            _isRemoving = true;
+            _removal = RemoveDoneAsync();
+        }
+    }
+
+    private async Task RemoveDoneAsync()
+    {
+        var isTaken = true;
+        try
+        {
+            // By the time the callback runs, this silo may have lost and regained leadership, and have another tail.
+            await channel.RemoveAsync(static stream => stream.RemoveExcess() + (stream.Interest?.RemoveDone() ?? 0), isRoutine: true);
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The current leader finds these messages by itself. If that is this silo, it looks again a little later.
+            isTaken = false;
+        }
+
+        channel.Replica.Post(new WorkerAction(_ =>
+        {
+            _isRemoving = false;
+            if (isTaken)
+            {
+                RemoveDone();
+            }
+        }));
+    }
+}
