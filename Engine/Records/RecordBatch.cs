@@ -221,6 +221,21 @@ public readonly struct RecordBatch
         return copy.AsMemory(0, length);
     }
 
+    /// <summary>Copies a stamped batch with only the records between two of its sequences. Its verdicts, which count places, are left out.</summary>
+    public RecordBatch Slice(ulong first, ulong last, int channelNameBytes)
+    {
+        var start = Skip(0, first - BaseSequence);
+        var records = Bytes.Span[(HeaderBytes + start)..(HeaderBytes + Skip(start, last - first + 1))];
+        byte[] copy = [.. Bytes.Span[..HeaderBytes], .. records];
+        copy[1] = FormatVersion;
+        BinaryPrimitives.WriteUInt32LittleEndian(copy.AsSpan(LengthOffset), (uint)copy.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(copy.AsSpan(CountOffset), (uint)(last - first + 1));
+        BinaryPrimitives.WriteUInt64LittleEndian(copy.AsSpan(BaseSequenceOffset), first);
+        var slice = new RecordBatch(copy);
+        RecordBatchStamp.Apply(copy, first, Timestamp, Term, AccountedBytes == 0 ? 0 : Accounting.SizeOf(slice, channelNameBytes), IdSeconds);
+        return slice;
+    }
+
     internal static uint HeaderCrc(ReadOnlySpan<byte> header)
     {
         Span<byte> copy = stackalloc byte[HeaderBytes];

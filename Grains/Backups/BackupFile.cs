@@ -9,13 +9,13 @@ namespace Bayou.Grains.Backups;
 /// <summary>Makes a backup in one file look like a generation, whose pieces are the parts of the file. They can then be read in any order.</summary>
 public static class BackupFile
 {
-    /// <summary>Reads and checks the whole file, which has to stay open while the result is used.</summary>
+    /// <summary>Reads the whole file and checks its checksums. The file has to stay open while the result is used.</summary>
     /// <exception cref="IOException">It is damaged, or lacks what a running cluster needs.</exception>
     public static SavedGeneration Open(Stream file, string name)
     {
         var reader = new BackupReader(file);
         var (content, offsets) = (new Generation { Head = reader.Head }, new Dictionary<ByteString, long>());
-        while (reader.Read() is (not BackupPart.End and var part, var body))
+        while (reader.ReadStored() is (not BackupPart.End and var part, var body))
         {
             switch (part, content.Channels.LastOrDefault())
             {

@@ -1,4 +1,7 @@
+using System.Text;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 
 namespace Bayou.Grains.Backups;
@@ -16,11 +19,17 @@ public sealed class BackupReader
     private long _messages;
     private bool _hasChannels;
 
+    /// <summary>Follows the channel that is being read; null between channels.</summary>
+    private BatchOrder? _order;
+
+    /// <summary>The part after the last messages that were returned.</summary>
+    private (BackupPart Part, byte[] Body)? _ahead;
+
     /// <summary>Reads the head. Everything that is read is written to <paramref name="copy"/>, too, if there is one.</summary>
     public BackupReader(Stream source, Stream? copy = null)
     {
         (_source, _copy) = (source, copy);
-        _head = Read() is (BackupPart.Head, var head) ? BackupHead.Parser.ParseFrom(head) : throw new IOException(NoBackup);
+        _head = ReadStored() is (BackupPart.Head, var head) ? BackupHead.Parser.ParseFrom(head) : throw new IOException(NoBackup);
     }
 
     /// <summary>Id of the streaming cluster that was backed up.</summary>
@@ -50,7 +59,35 @@ public sealed class BackupReader
         return Summary;
     }
 
-    internal (BackupPart Part, byte[] Body) Read()
+    /// <summary>Reads the next part. Each sequence comes once, and a state comes only after all the messages that it counts.</summary>
+    internal (BackupPart Part, ReadOnlyMemory<byte> Body) Read()
+    {
+        var (part, body) = _ahead ?? ReadStored();
+        _ahead = null;
+        switch (part)
+        {
+            case BackupPart.Stream or BackupPart.Channel when _order is null:
+                _hasChannels |= part == BackupPart.Channel;
+                _order = new BatchOrder(part == BackupPart.Stream ? CreateChannel.Parser.ParseFrom(body).Name : Encoding.UTF8.GetString(body));
+                return (part, body);
+            case BackupPart.Messages when _order is not null:
+                // An earlier version may have read a last batch that goes beyond the state.
+                _ahead = ReadStored();
+                return (part, _order.Take(body, _ahead is (BackupPart.State, var next) ? ChannelState.Parser.ParseFrom(next).LastSequence : ulong.MaxValue));
+            case BackupPart.State when _order is not null:
+                var state = ChannelStateMachine.Restore(body);
+                _order.RequireAll(state);
+                (_order, _channels, _messages) = (null, _channels + 1, _messages + state.MessageCount);
+                return (part, body);
+            case BackupPart.End when _order is null:
+                return (part, body);
+            default:
+                throw new IOException($"The backup has a part in the wrong place, or of an unknown kind: {part}.");
+        }
+    }
+
+    /// <summary>Reads the next part as it is in the file, and checks only its checksums. Not to be mixed with <see cref="Read"/>.</summary>
+    internal (BackupPart Part, byte[] Body) ReadStored()
     {
         var header = ReadBytes(BackupPartHeader.Bytes);
         if (!BackupPartHeader.TryRead(header, out var part, out var bytes, out var checksum))
@@ -62,13 +99,6 @@ public sealed class BackupReader
         if (Checksum.Crc32C(body) != checksum)
         {
             throw new IOException($"The backup is damaged between {_offset - bytes} and {_offset}.");
-        }
-
-        _hasChannels |= part == BackupPart.Channel;
-        if (part == BackupPart.State)
-        {
-            _channels++;
-            _messages += ChannelStateMachine.Restore(body).MessageCount;
         }
 
         _copy?.Write(header);

@@ -14,8 +14,7 @@ namespace Bayou.Grains.Backups;
 /// <param name="write">Takes batches that were read.</param>
 internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel, Func<ReadOnlyMemory<byte>, Task> write)
 {
-    /// <summary>Sequences for which no message was found. The state must agree; if not, messages were removed after it was captured.</summary>
-    private readonly List<SequenceRange> _gaps = [];
+    private readonly BatchOrder _order = new(channel.Name);
     private ulong _next;
 
     /// <summary>Pieces of an earlier backup that need not be read, in the order of their sequences, and what takes them in place of their batches.</summary>
@@ -32,13 +31,14 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel, 
         {
             await ReadToAsync(piece.First - 1);
             await Kept.Take!(piece);
+            _order.Note(new SequenceRange(piece.First, piece.Last));
             _next = piece.Last + 1;
         }
 
         while (true)
         {
             await ReadToAsync(state.LastSequence);
-            if (_gaps.TrueForAll(gap => state.CountMessages(gap.First, gap.Last) == 0))
+            if (_order.CountMissing(state) == 0)
             {
                 return captured;
             }
@@ -62,21 +62,12 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel, 
             var messages = await source.ReadAsync(channel.Name, channel.Group, _next, last);
             if (messages.IsEmpty)
             {
-                _gaps.Add(new SequenceRange(_next, last));
                 _next = last + 1;
                 return;
             }
 
-            await write(messages);
-            foreach (var batch in StoredBatches.In(messages))
-            {
-                if (batch.BaseSequence > _next)
-                {
-                    _gaps.Add(new SequenceRange(_next, batch.BaseSequence - 1));
-                }
-
-                _next = batch.LastSequence + 1;
-            }
+            await write(_order.Take(messages, last));
+            _next = _order.Next;
         }
     }
 }

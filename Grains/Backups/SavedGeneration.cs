@@ -1,5 +1,8 @@
+using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Storage;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
@@ -57,20 +60,41 @@ public sealed class SavedGeneration
     public IEnumerable<SavedGeneration> Split() => Content.Channels.Reverse()
         .Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
 
-    /// <summary>Reads every piece, and returns a sentence about each that is missing or damaged.</summary>
-    /// <param name="results">What was found for pieces of other generations, which are not read again. Null for a sound one.</param>
-    public async Task<IReadOnlyList<string>> VerifyAsync(Dictionary<string, string?> results)
+    /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that would stop one.</summary>
+    /// <param name="results">What was found for pieces of other generations, which are not read again.</param>
+    public async Task<IReadOnlyList<string>> VerifyAsync(Dictionary<string, CheckedPiece> results)
     {
+        if (Content.Head.Level > StorageOptions.NewestLevel)
+        {
+            return [$"Backup {Name} was made by a newer version of Bayou, and needs one to be restored."];
+        }
+
         var faults = new List<string>();
         foreach (var channel in Content.Channels)
         {
-            foreach (var piece in BackupRepository.PiecesOf(channel))
+            var (order, before) = (new BatchOrder(channel.Name), faults.Count);
+            foreach (var piece in channel.Pieces)
             {
                 var path = BackupRepository.PathOf(piece);
-                if ((results[path] = results.TryGetValue(path, out var known) ? known : await FindFaultAsync(channel, piece)) is { } fault)
+                var result = results[path] = results.GetValueOrDefault(path) ?? await CheckAsync(channel, piece);
+                faults.AddRange(result.Fault is null ? [] : [result.Fault]);
+                foreach (var run in result.Runs)
                 {
-                    faults.Add(fault);
+                    order.Note(run);
                 }
+            }
+
+            try
+            {
+                var state = ChannelStateMachine.Restore((await ReadStateAsync(channel)).Span);
+                if (faults.Count == before)
+                {
+                    order.RequireAll(state);
+                }
+            }
+            catch (IOException exception)
+            {
+                faults.Add(exception.Message);
             }
         }
 
@@ -83,7 +107,8 @@ public sealed class SavedGeneration
         await BackupPartHeader.WriteAsync(target, BackupPart.Head, Content.Head.ToByteArray(), cancellation);
         foreach (var channel in Content.Channels)
         {
-            var state = channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;
+            var state = await ReadStateAsync(channel);
+            var (machine, order) = (ChannelStateMachine.Restore(state.Span), new BatchOrder(channel.Name));
             await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
             if (isStateFirst)
             {
@@ -92,9 +117,10 @@ public sealed class SavedGeneration
 
             foreach (var piece in channel.Pieces)
             {
-                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, await _read(channel, piece), cancellation);
+                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, order.Take(await _read(channel, piece), machine.LastSequence), cancellation);
             }
 
+            order.RequireAll(machine);
             if (!isStateFirst)
             {
                 await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
@@ -107,16 +133,25 @@ public sealed class SavedGeneration
     private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
         new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) } });
 
-    private async Task<string?> FindFaultAsync(SavedChannel channel, Piece piece)
+    private async Task<ReadOnlyMemory<byte>> ReadStateAsync(SavedChannel channel) =>
+        channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;
+
+    private async Task<CheckedPiece> CheckAsync(SavedChannel channel, Piece piece)
     {
         try
         {
-            await _read(channel, piece);
-            return null;
+            var order = new BatchOrder(channel.Name);
+            order.Take(await _read(channel, piece));
+            return new CheckedPiece(order.Runs, Fault: null);
         }
         catch (IOException exception)
         {
-            return exception.Message;
+            return new CheckedPiece([], exception.Message);
         }
     }
 }
+
+/// <summary>The result of reading a piece of messages.</summary>
+/// <param name="Runs">Its sequences.</param>
+/// <param name="Fault">Why it cannot be used; null if it is sound.</param>
+public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, string? Fault);

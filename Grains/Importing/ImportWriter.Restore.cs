@@ -36,23 +36,14 @@ public sealed partial class ImportWriter
             _metadata.Apply(new MetadataCommand { PutRow = WildcardDurables.Restore(durable, backup.TakenAt) });
         }
 
-        while (true)
+        while (backup.Read() is (not BackupPart.End and var part, var body))
         {
-            var (part, body) = backup.Read();
-            switch (part)
-            {
-                case BackupPart.End:
-                    return backup.Summary;
-                case BackupPart.Stream:
-                    RestoreChannel(CreateChannel.Parser.ParseFrom(body), backup);
-                    break;
-                case BackupPart.Channel when Encoding.UTF8.GetString(body) is var name:
-                    RestoreChannel(StreamChannels.IsStream(name) ? Guess(name, guess) : new CreateChannel { Name = name, Replicas = _replicas }, backup);
-                    break;
-                default:
-                    throw new IOException($"The backup has a part of an unknown kind: {part}.");
-            }
+            RestoreChannel(part == BackupPart.Stream ? CreateChannel.Parser.ParseFrom(body.Span) : CreationOf(Encoding.UTF8.GetString(body.Span)), backup);
         }
+
+        return backup.Summary;
+
+        CreateChannel CreationOf(string name) => StreamChannels.IsStream(name) ? Guess(name, guess) : new CreateChannel { Name = name, Replicas = _replicas };
     }
 
     private static CreateChannel Guess(string channel, Func<string, StreamSettings> guess)
@@ -92,7 +83,7 @@ public sealed partial class ImportWriter
             }
         }
 
-        var machine = ChannelStateMachine.Restore(part.Body);
+        var machine = ChannelStateMachine.Restore(part.Body.Span);
         if (machine.Consumers.Count > 0)
         {
             Raise(FormatLevels.Streams);

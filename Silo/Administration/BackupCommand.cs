@@ -27,7 +27,7 @@ internal sealed class BackupCommand(AdminConsole console)
     };
     private readonly Option<int> _keep = new("--keep") { Description = "Generations that stay there", DefaultValueFactory = static _ => 24 };
     private readonly Option<string?> _list = new("--list") { Description = "List the generations in a place", HelpName = "place" };
-    private readonly Option<string?> _verify = new("--verify") { Description = "Read and check all generations in a place", HelpName = "place" };
+    private readonly Option<string?> _verify = new("--verify") { Description = "Read and check a file, or all generations in a place", HelpName = "place" };
 
     public Command Create()
     {
@@ -129,12 +129,26 @@ internal sealed class BackupCommand(AdminConsole console)
         return AdminExitCode.Done;
     }
 
+    private async Task<int> VerifyFileAsync(string path)
+    {
+        await using var file = console.Files.OpenRead(path);
+        var saved = new BackupReader(file).ReadToEnd();
+        await console.Output.WriteLineAsync($"Good. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
+        return AdminExitCode.Done;
+    }
+
     private async Task<int> ListAsync(string place, bool verifies)
     {
+        if (verifies && !BackupPlace.IsRepository(place, console.Files))
+        {
+            return await VerifyFileAsync(place);
+        }
+
         using var folder = BackupPlace.Open(place, console.Files);
         var repository = new BackupRepository(folder);
         var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
-        var (table, results, faults) = (new TextTable("GENERATION", "STREAMS", "BYTES", "STATE"), new Dictionary<string, string?>(), new List<string>());
+        var table = new TextTable("GENERATION", "STREAMS", "BYTES", "STATE");
+        var (results, faults) = (new Dictionary<string, CheckedPiece>(StringComparer.Ordinal), new List<string>());
         foreach (var name in names)
         {
             try

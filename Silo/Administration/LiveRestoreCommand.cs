@@ -74,7 +74,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
                 + "Delete what is to be replaced, or add --skip-existing.");
         }
 
-        await (folder is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(missing));
+        await BackupPlace.RequireWholeAsync(missing);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         foreach (var stream in missing.Split())
         {

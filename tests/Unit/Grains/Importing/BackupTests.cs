@@ -91,6 +91,51 @@ public sealed class BackupTests : IDisposable
         Assert.Equal([5, 6, 7, 10, 11], held);
     }
 
+    /// <summary>Earlier versions wrote such batches where one read met a compacted segment, and the next one the cache.</summary>
+    [Fact]
+    public async Task BatchesThatOverlap_AreRestoredWithEachMessageOnce()
+    {
+        Write(BackupPart.Head, new BackupHead { ClusterId = "sample" }.ToByteArray());
+        Write(BackupPart.Channel, Encoding.UTF8.GetBytes(Channel));
+        Write(BackupPart.Messages, [.. StoreFixture.Batch(1, count: 3).Bytes.Span, .. StoreFixture.Batch(2, count: 4).Bytes.Span]);
+        Write(BackupPart.Messages, [.. StoreFixture.Batch(4, count: 2).Bytes.Span, .. StoreFixture.Batch(6, count: 3).Bytes.Span]);
+        Write(BackupPart.State, new ChannelState { Name = Channel, FirstSequence = 1, LastSequence = 7, NextNumber = 1 }.ToByteArray());
+        Write(BackupPart.End, []);
+        Assert.Equal(7, Restore().Messages);
+        using var store = StoreFixture.Open(_disk);
+        var restored = StoreFixture.ReadAll(store.OpenLog(new GroupId(1))).ToList();
+        Assert.Equal([(1UL, 3UL), (4UL, 5UL), (6UL, 7UL)], restored.Select(static batch => (batch.BaseSequence, batch.LastSequence)));
+        var records = restored[1].GetEnumerator();
+        var original = StoreFixture.Batch(2, count: 4).From(4);
+        Assert.True(records.MoveNext() && original.MoveNext() && records.Current.Payload.SequenceEqual(original.Current.Payload));
+
+        // A running cluster gets the same batches.
+        var saved = BackupFile.Open(new MemoryStream(_file.ToArray()), "file");
+        Assert.Empty(await saved.VerifyAsync([]));
+        using var sent = new MemoryStream();
+        await saved.WriteAsync(sent, isStateFirst: true, TestContext.Current.CancellationToken);
+        var (reader, batches) = (new BackupReader(new MemoryStream(sent.ToArray())), new List<RecordBatch>());
+        while (reader.ReadStored() is (not BackupPart.End and var part, var body))
+        {
+            batches.AddRange(part == BackupPart.Messages ? StoredBatches.In(body) : []);
+        }
+
+        Assert.Equal(restored.Select(static batch => batch.Bytes.ToArray()), batches.Select(static batch => batch.Bytes.ToArray()));
+    }
+
+    [Fact]
+    public async Task BackupThatLacksMessagesOfItsState_IsNeitherGoodNorRestored()
+    {
+        Write(BackupPart.Head, new BackupHead { ClusterId = "sample" }.ToByteArray());
+        Write(BackupPart.Channel, Encoding.UTF8.GetBytes(Channel));
+        Write(BackupPart.Messages, [.. StoreFixture.Batch(1, count: 3).Bytes.Span, .. StoreFixture.Batch(6, count: 2).Bytes.Span]);
+        Write(BackupPart.State, new ChannelState { Name = Channel, FirstSequence = 1, LastSequence = 7, NextNumber = 1 }.ToByteArray());
+        Write(BackupPart.End, []);
+        const string Fault = "The backup lacks 2 of the 7 messages of channel orders.";
+        Assert.Equal([Fault], await BackupFile.Open(new MemoryStream(_file.ToArray()), "file").VerifyAsync([]));
+        Assert.Equal(Fault, Assert.Throws<IOException>(() => Restore()).Message);
+    }
+
     /// <summary>A setting that is added and does not come back is noticed here: none has its default.</summary>
     [Fact]
     public void Stream_ComesBackWithEverySettingOfItAndOfItsConsumers()
