@@ -44,8 +44,8 @@ internal static class ServerHost
             .AddChannels(options, store)
             .AddStan(options)
             .AddJetStream(options, ClientTimeout(options, store))
-            .AddSilo(options, features);
-        ClientRequests.AddTo(builder.Services);
+            .AddSilo(options, features)
+            .AddAdministration();
         var app = builder.Build(options, features);
         if (!options.Gateway.Uplink.IsUsed)
         {
@@ -58,7 +58,7 @@ internal static class ServerHost
         if (!options.Gateway.Uplink.IsUsed)
         {
             // Behind another NATS system the user of a request is unknown, and any client could listen to the answers.
-            ClientRequests.Serve(app);
+            ClientRequests.Serve(app.Services);
         }
 
         return app;

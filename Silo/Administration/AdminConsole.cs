@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 using NATS.Client.Core;
@@ -60,9 +61,10 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         try
         {
             named ??= _login.IsChosen(parse) ? null : DefaultServer;
-            return named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
-                ? new AdminClient(new Uri(named), timeout, outside)
-                : new AdminClient(_login.Read(parse, named, timeout), timeout, outside.Time);
+            IAdminConnection connection = named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
+                ? new MonitoringPortConnection(new Uri(named), outside.CreateHttpHandler())
+                : new ClientPortConnection(_login.Read(parse, named, timeout));
+            return new AdminClient(connection, timeout, outside.Time);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
         {
@@ -70,23 +72,28 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         }
     }
 
-    /// <summary>Makes a command read a page, by its path below <c>/bayou</c>.</summary>
-    public Command Read(Command command, string page, Func<ParseResult, Dictionary<string, object?>> query, Func<JsonElement, string> format)
+    /// <summary>Makes a command read a page.</summary>
+    public Command Read<TQuery>(
+        Command command, Operation<TQuery> page, Func<ParseResult, TQuery> query, Func<JsonElement, string> format, TimeSpan? timeout = null)
+        where TQuery : class
     {
-        command.SetAction((parse, cancellation) => PrintAsync(parse, client => client.GetAsync(page, query(parse), cancellation), format));
+        command.SetAction((parse, cancellation) => PrintAsync(parse, client => client.AskAsync(page, query(parse), cancellation), format, timeout));
         return command;
     }
 
-    /// <summary>Makes a command post an action, by its path below <c>/bayou</c>.</summary>
-    public Command Act(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request)
+    /// <summary>Makes a command run an action, and gives it <c>--dry-run</c>.</summary>
+    public Command Act<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body)
+        where TBody : ActionBody
     {
         command.Options.Add(DryRun);
-        command.SetAction((parse, cancellation) => PrintAsync(
-            parse,
-            client => client.ActAsync(action, new Dictionary<string, object?>(request(parse)) { ["dry_run"] = parse.GetValue(DryRun) }, cancellation),
-            AdminTables.Action));
+        command.SetAction((parse, cancellation) => ActAsync(parse, action, body(parse), cancellation));
         return command;
     }
+
+    /// <summary>Runs an action, or its dry run if the command line asks for that, and prints the answer.</summary>
+    public Task<int> ActAsync<TBody>(ParseResult parse, Operation<TBody> action, TBody body, CancellationToken cancellation)
+        where TBody : ActionBody =>
+        PrintAsync(parse, client => client.AskAsync(action, body with { DryRun = parse.GetValue(DryRun) }, cancellation), AdminTables.Action);
 
     /// <summary>
     /// Like the other overload, for a page that lists channels. If a name without wildcards matches nothing, reports that there is no

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Silo.BackupPlaces;
@@ -89,7 +90,7 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
-        var (file, refusal) = await client.DownloadAsync($"backup?channel={Uri.EscapeDataString(parse.GetValue(_channel) ?? "")}", cancellation);
+        var (file, refusal) = await client.DownloadAsync(Operations.Backup, new BackupQuery { Channel = parse.GetValue(_channel) }, cancellation);
         await using (file ?? throw new ErrorAnswerException(refusal!))
         {
             var (takenAt, line) = Save(file, path);
@@ -116,7 +117,7 @@ internal sealed class BackupCommand(AdminConsole console)
         try
         {
             if (parse.GetValue(_channel) is null or ChannelPattern.All
-                && await client.ActAsync("backup/saved", new Dictionary<string, object?> { ["taken_at"] = takenAt }, cancellation) is { IsSuccess: false } no)
+                && await client.AskAsync(Operations.NoteBackup, new BackupSavedRequest { TakenAt = takenAt }, cancellation) is { IsSuccess: false } no)
             {
                 await console.Errors.WriteAsync($"The metric of the backup's age stays as it was. {AdminTables.Refusal(no)}");
             }

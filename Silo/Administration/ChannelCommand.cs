@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -43,9 +44,16 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
         command.SetAction((parse, cancellation) =>
         {
             // Streams have a list of their own; scripts still find them here.
-            var only = parse.GetValue(_pattern) is null && !parse.GetValue<bool>("--json") ? "&only=stan" : "";
+            var pattern = parse.GetValue(_pattern);
+            var query = new ChannelsQuery
+            {
+                Channel = pattern,
+                Only = pattern is null && !parse.GetValue<bool>("--json") ? ChannelChoice.Stan : null,
+                Offset = parse.GetValue(_offset),
+                Limit = parse.GetValue(_limit),
+            };
             return console.PrintAsync(
-                parse, "channel", parse.GetValue(_pattern), client => client.GetAsync($"channels?{PageOf(parse)}{only}", cancellation), ChannelTables.Channels);
+                parse, "channel", pattern, client => client.AskAsync(Operations.ListChannels, query, cancellation), ChannelTables.Channels);
         });
         return command;
     }
@@ -53,7 +61,7 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     private Command Subscriptions()
     {
         var state = new Option<string?>("--state") { Description = "Only subscriptions in this state" };
-        state.AcceptOnlyFromAmong("active", "offline", "stalled");
+        state.AcceptOnly(Enum.GetValues<SubscriptionHealth>());
         var client = new Option<string?>("--client") { Description = "Only subscriptions of this client" };
         var durable = new Option<bool>("--durable") { Description = "Only durables" };
         var command = new Command("subscriptions", "List subscriptions, queue groups and durables with lag and pending messages")
@@ -64,46 +72,64 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
             parse,
             "channel",
             parse.GetValue(_pattern),
-            parsed => parsed.GetAsync(
-                $"subscriptions?{PageOf(parse)}&only=subscribed&state={parse.GetValue(state)}"
-                    + $"&client={Escape(parse.GetValue(client))}&durable={(parse.GetValue(durable) ? 1 : 0)}",
+            server => server.AskAsync(
+                Operations.ListSubscriptions,
+                new SubscriptionsQuery
+                {
+                    Channel = parse.GetValue(_pattern),
+                    Only = ChannelChoice.Subscribed,
+                    State = parse.GetChoice<SubscriptionHealth>(state),
+                    Client = parse.GetValue(client),
+                    Durable = parse.GetValue(durable),
+                    Offset = parse.GetValue(_offset),
+                    Limit = parse.GetValue(_limit),
+                },
                 cancellation),
             ChannelTables.Subscriptions));
         return command;
     }
 
-    private Command CreateChannel() =>
-        Action(new Command("create", "Create a channel. Clients also create channels by using them") { _channel }, "create", static _ => []);
+    private Command CreateChannel() => console.Act(
+        new Command("create", "Create a channel. Clients also create channels by using them") { _channel },
+        Operations.CreateChannel,
+        parse => new() { Channel = ChannelOf(parse) });
 
     private Command Purge()
     {
         var before = new Option<ulong?>("--before") { Description = "Only messages below this sequence", CustomParser = OptionValues.Number };
         var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = OptionValues.Number };
-        return Action(
+        return console.Act(
             new Command("purge", "Remove messages of a channel (default: all)") { _channel, before, keep },
-            "purge",
-            parse => new() { ["before"] = parse.GetValue(before), ["keep"] = parse.GetValue(keep) });
+            Operations.PurgeChannel,
+            parse => new() { Channel = ChannelOf(parse), Before = parse.GetValue(before), Keep = parse.GetValue(keep) });
     }
 
-    private Command Delete() => Action(
+    private Command Delete() => console.Act(
         new Command("delete", "Delete a channel with its messages and durables") { _channel, _force },
-        "delete",
-        parse => new() { ["force"] = parse.GetValue(_force) });
+        Operations.DeleteChannel,
+        parse => new() { Channel = ChannelOf(parse), Force = parse.GetValue(_force) });
 
     private Command DeleteMessage()
     {
         var sequence =
             new Argument<ulong>("sequence") { Description = "Sequence of the message", CustomParser = static argument => OptionValues.Number(argument) ?? 0 };
-        return Action(
+        return console.Act(
             new Command("delete-message", "Delete one message") { _channel, sequence },
-            "delete_message",
-            parse => new() { ["sequence"] = parse.GetValue(sequence) });
+            Operations.DeleteMessage,
+            parse => new() { Channel = ChannelOf(parse), Sequence = parse.GetValue(sequence) });
     }
 
-    private Command DeleteDurable() => Action(
+    private Command DeleteDurable() => console.Act(
         new Command("delete-durable", "Delete a durable or a durable queue group") { _channel, _durable, _client, _group, _force },
-        "delete_durable",
-        parse => new(Durable(parse)) { ["force"] = parse.GetValue(_force) });
+        Operations.DeleteDurable,
+        parse => new()
+        {
+            Channel = ChannelOf(parse),
+            DurableName = parse.GetRequiredValue(_durable),
+            ClientId = parse.GetValue(_client),
+            QueueGroup = parse.GetValue(_group),
+            Force = parse.GetValue(_force),
+        });
 
     private Command MoveDurable()
     {
@@ -113,24 +139,18 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
             Required = true,
             HelpName = "message",
         };
-        return Action(
+        return console.Act(
             new Command("move-durable", "Set the position of a durable or a durable queue group") { _channel, _durable, _client, _group, to },
-            "move_durable",
-            parse => new(Durable(parse)) { ["to"] = parse.GetValue(to) });
+            Operations.MoveDurable,
+            parse => new()
+            {
+                Channel = ChannelOf(parse),
+                DurableName = parse.GetRequiredValue(_durable),
+                ClientId = parse.GetValue(_client),
+                QueueGroup = parse.GetValue(_group),
+                To = parse.GetRequiredValue(to),
+            });
     }
 
-    private Dictionary<string, object?> Durable(ParseResult parse) => new()
-    {
-        ["durable_name"] = parse.GetValue(_durable),
-        ["client_id"] = parse.GetValue(_client),
-        ["queue_group"] = parse.GetValue(_group),
-    };
-
-    private Command Action(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request) =>
-        console.Act(command, $"channels/{action}", parse => new(request(parse)) { ["channel"] = parse.GetValue(_channel) });
-
-    private string PageOf(ParseResult parse) =>
-        FormattableString.Invariant($"offset={parse.GetValue(_offset)}&limit={parse.GetValue(_limit)}&channel={Escape(parse.GetValue(_pattern))}");
-
-    private static string Escape(string? text) => Uri.EscapeDataString(text ?? "");
+    private string ChannelOf(ParseResult parse) => parse.GetRequiredValue(_channel);
 }

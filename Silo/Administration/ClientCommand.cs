@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Gateway.Pages.Administration;
 
 namespace Bayou.Silo.Administration;
 
@@ -9,18 +10,21 @@ internal sealed class ClientCommand(AdminConsole console)
 
     public Command Create()
     {
-        var list = new ListOptions(
-            "name", ["name", "user", "account", "lang", "server", "address"], ["uptime_seconds", "pending_bytes", "subscriptions", "in_msgs", "out_msgs"]);
+        var list = new ListOptions<ClientColumn>(
+            ClientColumn.Name,
+            [ClientColumn.Name, ClientColumn.User, ClientColumn.Account, ClientColumn.Lang, ClientColumn.Server, ClientColumn.Address],
+            [ClientColumn.UptimeSeconds, ClientColumn.PendingBytes, ClientColumn.Subscriptions, ClientColumn.InMsgs, ClientColumn.OutMsgs]);
         var client = new Argument<string>("client") { Description = "The ID column of the list: SERVER_ID:CID, or the client id of a NATS Streaming session" };
         return console.Extend(new Command(Name, "Show and close the clients of a running server or cluster")
         {
-            console.Read(list.Create("List clients with user, language and server"), "clients", list.Read, StreamTables.Clients),
-            console.Act(new Command("close", "Close a connection, or end a session") { client }, "clients/close", parse => Identify(parse.GetValue(client)!)),
+            console.Read(list.Create("List clients with user, language and server"), Operations.ListClients, list.Read<ClientsQuery>, StreamTables.Clients),
+            console.Act(
+                new Command("close", "Close a connection, or end a session") { client }, Operations.CloseClient, parse => Identify(parse.GetValue(client)!)),
         });
     }
 
-    private static Dictionary<string, object?> Identify(string client) =>
+    private static CloseClientRequest Identify(string client) =>
         client.Split(':') is [var server, var number] && ulong.TryParse(number, provider: null, out var cid)
-            ? new() { ["server_id"] = server, ["cid"] = cid }
-            : new() { ["client_id"] = client };
+            ? new() { ServerId = server, Cid = cid }
+            : new() { ClientId = client };
 }

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -23,26 +23,25 @@ internal sealed class ClusterCommand(AdminConsole console)
             Status(),
             Groups(),
             Transfer(),
-            NodeAction("drain", "Move all leaderships away from a node, until it is added again", AdminWait.IsDrained),
-            NodeAction("add", "Give a node its share of replicas and leaders; ends a drain or a removal", AdminWait.IsSettled),
-            NodeAction("remove", "Move all replicas of a node to other nodes, then remove it from the cluster", AdminWait.IsRemoved),
+            NodeAction("drain", Operations.DrainNode, "Move all leaderships away from a node, until it is added again", AdminWait.IsDrained),
+            NodeAction("add", Operations.AddNode, "Give a node its share of replicas and leaders; ends a drain or a removal", AdminWait.IsSettled),
+            NodeAction("remove", Operations.RemoveNode, "Move all replicas of a node to other nodes, then remove it from the cluster", AdminWait.IsRemoved),
             Balance(),
             Keys(),
         };
         return console.Extend(command);
     }
 
-    private Command Status()
-    {
-        var command = new Command("status", "Show the nodes of the cluster, and the number of groups that need attention");
-        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => client.GetAsync("cluster?disk=1", cancellation), AdminTables.Cluster));
-        return command;
-    }
+    private Command Status() => console.Read(
+        new Command("status", "Show the nodes of the cluster, and the number of groups that need attention"),
+        Operations.ShowCluster,
+        static _ => new() { Disk = true },
+        AdminTables.Cluster);
 
     private Command Groups()
     {
         var state = new Option<string?>("--state") { Description = "Only groups in this state" };
-        state.AcceptOnlyFromAmong("damaged", "in_one_zone", "moving", "no_leader", "no_quorum", "stopped", "under_replicated");
+        state.AcceptOnly(Enum.GetValues<GroupTrouble>());
         var channel = new Option<string?>("--channel", "--stream") { Description = "Only the group of this stream or channel" };
         var offset = new Option<int>("--offset") { Description = "Groups to skip" };
         var limit = new Option<int>("--limit") { Description = "Maximum number of groups", DefaultValueFactory = static _ => 1024 };
@@ -54,11 +53,15 @@ internal sealed class ClusterCommand(AdminConsole console)
             parse,
             "stream",
             parse.GetValue(state) is null ? parse.GetValue(channel) : null,
-            client => client.GetAsync(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"groups?offset={parse.GetValue(offset)}&limit={parse.GetValue(limit)}&state={parse.GetValue(state)}"
-                        + $"&channel={Uri.EscapeDataString(parse.GetValue(channel) ?? "")}"),
+            client => client.AskAsync(
+                Operations.ListGroups,
+                new GroupsQuery
+                {
+                    State = parse.GetChoice<GroupTrouble>(state),
+                    Channel = parse.GetValue(channel),
+                    Offset = parse.GetValue(offset),
+                    Limit = parse.GetValue(limit),
+                },
                 cancellation),
             AdminTables.Groups));
         return command;
@@ -68,20 +71,10 @@ internal sealed class ClusterCommand(AdminConsole console)
     {
         var group = new Argument<string>("group") { Description = "Number of the group, or name of its stream or channel" };
         var to = new Option<string?>("--to") { Description = "New leader (default: the node that leads the fewest groups)" };
-        var command = new Command("transfer", "Move the leadership of a group to another node") { group, to, console.DryRun };
-        command.SetAction((parse, cancellation) => console.PrintAsync(
-            parse,
-            client => client.ActAsync(
-                "cluster/transfer",
-                new Dictionary<string, object?>
-                {
-                    ["group"] = parse.GetValue(group),
-                    ["to"] = parse.GetValue(to),
-                    ["dry_run"] = parse.GetValue(console.DryRun),
-                },
-                cancellation),
-            AdminTables.Action));
-        return command;
+        return console.Act(
+            new Command("transfer", "Move the leadership of a group to another node") { group, to },
+            Operations.TransferLeader,
+            parse => new() { Group = JsonSerializer.SerializeToElement(parse.GetValue(group)), To = parse.GetValue(to) });
     }
 
     private Command Balance()
@@ -90,29 +83,28 @@ internal sealed class ClusterCommand(AdminConsole console)
         {
             console.DryRun, _noWait, _timeout,
         };
-        command.SetAction((parse, cancellation) => ActAsync(parse, "balance", node: null, AdminWait.IsSettled, cancellation));
+        command.SetAction((parse, cancellation) => ActAsync(parse, Operations.Balance, node: null, AdminWait.IsSettled, cancellation));
         return command;
     }
 
-    private Command Keys()
-    {
-        var command = new Command("keys", "Read all messages, and count those under the encryption key, under former keys, and in plain");
-        command.SetAction((parse, cancellation) =>
-            console.PrintAsync(parse, client => client.GetAsync("keys", cancellation), KeyTable.Of, timeout: TimeSpan.FromDays(1)));
-        return command;
-    }
+    private Command Keys() => console.Read(
+        new Command("keys", "Read all messages, and count those under the encryption key, under former keys, and in plain"),
+        Operations.CountKeys,
+        static _ => new(),
+        KeyTable.Of,
+        timeout: TimeSpan.FromDays(1));
 
-    private Command NodeAction(string action, string description, Func<JsonElement, string, bool> isDone)
+    private Command NodeAction(string name, Operation<ActionRequest> action, string description, Func<JsonElement, string, bool> isDone)
     {
-        var command = new Command(action, description) { _node, console.DryRun, _noWait, _timeout };
+        var command = new Command(name, description) { _node, console.DryRun, _noWait, _timeout };
         command.SetAction((parse, cancellation) => ActAsync(parse, action, parse.GetValue(_node), isDone, cancellation));
         return command;
     }
 
-    private async Task<int> ActAsync(ParseResult parse, string action, string? node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
+    private async Task<int> ActAsync(
+        ParseResult parse, Operation<ActionRequest> action, string? node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
-        var request = new Dictionary<string, object?> { ["node_id"] = node, ["dry_run"] = parse.GetValue(console.DryRun) };
-        var exitCode = await console.PrintAsync(parse, client => client.ActAsync($"cluster/{action}", request, cancellation), AdminTables.Action);
+        var exitCode = await console.ActAsync(parse, action, new ActionRequest { NodeId = node }, cancellation);
         return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
             ? exitCode
             : await WaitAsync(parse, node ?? "", isDone, cancellation);
@@ -128,7 +120,7 @@ internal sealed class ClusterCommand(AdminConsole console)
         {
             try
             {
-                var answer = await client.ClusterAsync(cancellation);
+                var answer = await client.AskAsync(Operations.ShowCluster, new ClusterQuery(), cancellation);
                 isOwn = answer.IsSuccess && answer.Content.GetProperty("node_id").ValueEquals(node);
                 if (answer.IsSuccess && isDone(answer.Content, node))
                 {

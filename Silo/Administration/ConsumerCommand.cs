@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -22,22 +23,32 @@ internal sealed class ConsumerCommand(AdminConsole console)
 
     public Command Create()
     {
-        var list = new ListOptions("state", ["stream", "name", "filters"], ["state", "last_sent", "lag", "pending"]);
+        var list = new ListOptions<ConsumerColumn>(
+            ConsumerColumn.State,
+            [ConsumerColumn.Stream, ConsumerColumn.Name, ConsumerColumn.Filters],
+            [ConsumerColumn.State, ConsumerColumn.LastSent, ConsumerColumn.Lag, ConsumerColumn.Pending]);
         var until = new Argument<string>("until") { Description = "A duration such as 90m, or a time such as 2036-01-31T14:00Z" };
         var pause = Define("pause", alias: null, "Deliver nothing for a while");
         pause.Arguments.Add(until);
         return console.Extend(new Command(Name, "Show and change the consumers of a running server or cluster")
         {
-            console.Read(list.Create("List consumers, those in trouble first"), "consumers", list.Read, StreamTables.Consumers),
-            console.Read(Define("show", "info", "Show why a consumer is late, its clients and its oldest message"), "consumer", Named, StreamTables.Consumer),
-            console.Act(_config.AddTo(Define("add", "create", "Create a durable consumer")), "consumers/create", Configured),
-            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), "consumers/update", Configured),
-            console.Act(pause, "consumers/pause", parse => new(Named(parse)) { ["until"] = parse.GetValue(until) }),
-            console.Act(Define("resume", alias: null, "End a pause"), "consumers/pause", Named),
+            console.Read(list.Create("List consumers, those in trouble first"), Operations.ListConsumers, list.Read<ConsumersQuery>, StreamTables.Consumers),
+            console.Read(
+                Define("show", "info", "Show why a consumer is late, its clients and its oldest message"),
+                Operations.ShowConsumer,
+                parse => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse) },
+                StreamTables.Consumer),
+            console.Act(_config.AddTo(Define("add", "create", "Create a durable consumer")), Operations.CreateConsumer, Configured),
+            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateConsumer, Configured),
+            console.Act(pause, Operations.PauseConsumer, parse => Paused(parse, parse.GetValue(until))),
+            console.Act(Define("resume", alias: null, "End a pause"), Operations.PauseConsumer, parse => Paused(parse, until: null)),
             DeadLetters(),
-            Settle("resend", "Send dead letters again to this consumer, and to no other"),
-            Settle("drop", "Delete dead letters, and let their keys go on"),
-            console.Act(Define("delete", "rm", "Delete a consumer with its position"), "consumers/delete", Named),
+            Settle("resend", Operations.ResendDeadLetters, "Send dead letters again to this consumer, and to no other"),
+            Settle("drop", Operations.DropDeadLetters, "Delete dead letters, and let their keys go on"),
+            console.Act(
+                Define("delete", "rm", "Delete a consumer with its position"),
+                Operations.DeleteConsumer,
+                parse => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse) }),
         });
     }
 
@@ -50,12 +61,12 @@ internal sealed class ConsumerCommand(AdminConsole console)
         command.Options.Add(limit);
         return console.Read(
             command,
-            "dead_letters",
-            parse => new(Named(parse)) { ["from"] = parse.GetValue(from), ["limit"] = parse.GetValue(limit) },
+            Operations.ListDeadLetters,
+            parse => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse), From = parse.GetValue(from), Limit = parse.GetValue(limit) },
             StreamTables.DeadLetters);
     }
 
-    private Command Settle(string name, string description)
+    private Command Settle(string name, Operation<DeadLettersRequest> action, string description)
     {
         var sequences = new Argument<ulong[]>("sequences") { Description = "Up to 100 sequences of dead letters", Arity = ArgumentArity.ZeroOrMore };
         var all = new Option<bool>("--all") { Description = "All dead letters of the consumer" };
@@ -68,20 +79,26 @@ internal sealed class ConsumerCommand(AdminConsole console)
 
         async Task<AdminAnswer> SettleAsync(AdminClient client, ParseResult parse, CancellationToken cancellation)
         {
-            var (isAll, isDryRun) = (parse.GetValue(all), parse.GetValue(console.DryRun));
-            var request = new Dictionary<string, object?>(Named(parse)) { ["sequences"] = parse.GetValue(sequences), ["all"] = isAll, ["dry_run"] = isDryRun };
+            var request = new DeadLettersRequest
+            {
+                Stream = StreamOf(parse),
+                Consumer = ConsumerOf(parse),
+                Sequences = parse.GetValue(sequences),
+                All = parse.GetValue(all),
+                DryRun = parse.GetValue(console.DryRun),
+            };
 
             // The server works on all letters for some seconds at a time. Those that fail again meanwhile are left out.
-            var first = new Dictionary<string, object?>(Named(parse)) { ["limit"] = 1 };
-            if (isAll && await client.GetAsync("dead_letters", first, cancellation) is { IsSuccess: true } list)
+            var first = new DeadLettersQuery { Stream = request.Stream, Consumer = request.Consumer, Limit = 1 };
+            if (request.All && await client.AskAsync(Operations.ListDeadLetters, first, cancellation) is { IsSuccess: true } list)
             {
-                request["before"] = list.Content.GetProperty("last_seq").GetUInt64() + 1;
+                request = request with { Before = list.Content.GetProperty("last_seq").GetUInt64() + 1 };
             }
 
             while (true)
             {
-                var answer = await client.ActAsync($"dead_letters/{name}", request, cancellation);
-                if (!answer.IsSuccess || isDryRun || !answer.Text.Contains("More are left.", StringComparison.Ordinal))
+                var answer = await client.AskAsync(action, request, cancellation);
+                if (!answer.IsSuccess || request.DryRun || !answer.Text.Contains("More are left.", StringComparison.Ordinal))
                 {
                     return answer;
                 }
@@ -102,9 +119,13 @@ internal sealed class ConsumerCommand(AdminConsole console)
         return command;
     }
 
-    private Dictionary<string, object?> Named(ParseResult parse) => new() { ["stream"] = parse.GetValue(_stream), ["consumer"] = parse.GetValue(_consumer) };
+    private string StreamOf(ParseResult parse) => parse.GetRequiredValue(_stream);
 
-    private Dictionary<string, object?> Configured(ParseResult parse)
+    private string ConsumerOf(ParseResult parse) => parse.GetRequiredValue(_consumer);
+
+    private PauseConsumerRequest Paused(ParseResult parse, string? until) => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse), Until = until };
+
+    private ConsumerConfigRequest Configured(ParseResult parse)
     {
         // JetStream has a field for one filter and another for several, and refuses both together.
         var config = _config.Read(parse);
@@ -113,6 +134,6 @@ internal sealed class ConsumerCommand(AdminConsole console)
             config["filter_subject"] = null;
         }
 
-        return new(Named(parse)) { ["config"] = config };
+        return new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse), Config = config };
     }
 }

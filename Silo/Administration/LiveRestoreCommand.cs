@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Records;
 using Bayou.Silo.BackupPlaces;
@@ -46,8 +47,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         var offset = 0L;
         while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)
         {
-            answer = await client.ActAsync(
-                "restore", new Dictionary<string, object?> { ["id"] = id, ["offset"] = offset, ["base64"] = portion[..count] }, cancellation);
+            answer = await client.AskAsync(Operations.Restore, new RestorePortion { Id = id, Offset = offset, Base64 = portion[..count] }, cancellation);
             offset += count;
             if (!answer.IsSuccess)
             {

@@ -1,13 +1,14 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
 /// <summary>The commands for the messages of a stream or channel.</summary>
 /// <param name="console">Talks to the server.</param>
-/// <param name="owner">The argument <c>stream</c> or <c>channel</c>, whose name is also the server's word for it.</param>
+/// <param name="owner">The argument <c>stream</c> or <c>channel</c>.</param>
 internal sealed class MessageCommands(AdminConsole console, Argument<string> owner)
 {
     private bool IsStream => owner.Name == StreamCommand.Name;
@@ -32,14 +33,15 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
                 client,
                 new()
                 {
-                    [owner.Name] = parse.GetValue(owner),
-                    ["subject"] = parse.GetValue(subject),
-                    ["text"] = parse.GetValue(text),
-                    ["from"] = parse.GetValue(from),
-                    ["before"] = parse.GetValue(before),
-                    ["since"] = parse.GetValue(since),
-                    ["until"] = parse.GetValue(until),
-                    ["limit"] = parse.GetValue(limit),
+                    Stream = StreamOf(parse),
+                    Channel = ChannelOf(parse),
+                    Subject = parse.GetValue(subject),
+                    Text = parse.GetValue(text),
+                    From = parse.GetValue(from),
+                    Before = parse.GetValue(before),
+                    Since = parse.GetValue(since),
+                    Until = parse.GetValue(until),
+                    Limit = parse.GetValue(limit),
                 },
                 cancellation),
             StreamTables.Messages));
@@ -52,17 +54,21 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
         var to = new Option<string?>("--to") { Description = $"Send them to this {(IsStream ? "subject" : "channel")} instead" };
         return console.Act(
             new Command("resend", "Publish messages again; dead letters go to where they came from") { owner, sequences, to },
-            "messages/resend",
-            parse => new() { [owner.Name] = parse.GetValue(owner), ["sequences"] = parse.GetValue(sequences), ["to"] = parse.GetValue(to) });
+            Operations.ResendMessages,
+            parse => new() { Stream = StreamOf(parse), Channel = ChannelOf(parse), Sequences = parse.GetValue(sequences)!, To = parse.GetValue(to) });
     }
 
+    private string? StreamOf(ParseResult parse) => IsStream ? parse.GetValue(owner) : null;
+
+    private string? ChannelOf(ParseResult parse) => IsStream ? null : parse.GetValue(owner);
+
     /// <summary>A server reads only so much for one request, and says where to go on.</summary>
-    private static async Task<AdminAnswer> SearchAsync(AdminClient client, Dictionary<string, object?> query, CancellationToken cancellation)
+    private static async Task<AdminAnswer> SearchAsync(AdminClient client, MessagesQuery query, CancellationToken cancellation)
     {
-        var (isForward, found) = (query["from"] is not null || query["since"] is not null, new List<JsonElement>());
+        var (isForward, found) = (query.From is not null || query.Since is not null, new List<JsonElement>());
         while (true)
         {
-            var answer = await client.GetAsync("messages", query, cancellation);
+            var answer = await client.AskAsync(Operations.ListMessages, query, cancellation);
             if (!answer.IsSuccess)
             {
                 return answer;
@@ -77,7 +83,8 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
                 return answer with { Text = page + "\n", Content = JsonSerializer.SerializeToElement(page) };
             }
 
-            (query[isForward ? "from" : "before"], query["limit"]) = (next.GetUInt64(), (int)query["limit"]! - messages.GetArrayLength());
+            query = isForward ? query with { From = next.GetUInt64() } : query with { Before = next.GetUInt64() };
+            query = query with { Limit = query.Limit - messages.GetArrayLength() };
         }
     }
 }

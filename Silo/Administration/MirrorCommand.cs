@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -12,36 +13,18 @@ internal sealed class MirrorCommand(AdminConsole console)
     public Command Create() =>
         console.Extend(new Command(Name, "Show channels and streams that are copied from another server, and take them over") { Status(), Finish() });
 
-    private Command Status()
-    {
-        var command = new Command("status", "Show the progress of each channel and stream");
-        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => client.GetAsync("mirror", cancellation), Channels));
-        return command;
-    }
+    private Command Status() =>
+        console.Read(new Command("status", "Show the progress of each channel and stream"), Operations.ShowMirror, static _ => new(), Channels);
 
     private Command Finish()
     {
         var channel = new Option<string?>("--channel") { Description = "Only this channel (default: all copied channels and streams)" };
         var stream = new Option<string?>("--stream") { Description = "Only this stream; ACCOUNT/NAME in an account" };
         var force = new Option<bool>("--force") { Description = "Take over although messages may be missing, or clients are connected to the other server" };
-        var command = new Command("finish", "Accept publishes here from now on, and take over the durables and consumers of the other server")
-        {
-            channel, stream, force, console.DryRun,
-        };
-        command.SetAction((parse, cancellation) => console.PrintAsync(
-            parse,
-            client => client.ActAsync(
-                "mirror/finish",
-                new Dictionary<string, object?>
-                {
-                    ["channel"] = parse.GetValue(channel),
-                    ["stream"] = parse.GetValue(stream),
-                    ["force"] = parse.GetValue(force),
-                    ["dry_run"] = parse.GetValue(console.DryRun),
-                },
-                cancellation),
-            AdminTables.Action));
-        return command;
+        return console.Act(
+            new Command("finish", "Accept publishes here from now on, and take over the durables and consumers of the other server") { channel, stream, force },
+            Operations.FinishMirror,
+            parse => new() { Channel = parse.GetValue(channel), Stream = parse.GetValue(stream), Force = parse.GetValue(force) });
     }
 
     internal static string Channels(JsonElement page)

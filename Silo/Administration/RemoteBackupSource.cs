@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Net;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Silo.Administration;
@@ -12,17 +12,16 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
 
     private bool _hasAnswered;
 
-    public Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => FetchAsync($"list?channel={Uri.EscapeDataString(pattern)}");
+    public Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupQuery { Channel = pattern });
 
-    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group) => FetchAsync($"state?{QueryOf(channel, group)}");
+    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group) =>
+        FetchAsync(Operations.CaptureForBackup, new BackupStateQuery { Channel = channel, Group = group });
 
     public Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last) =>
-        FetchAsync(string.Create(CultureInfo.InvariantCulture, $"messages?{QueryOf(channel, group)}&first={first}&last={last}"));
+        FetchAsync(Operations.ReadForBackup, new BackupMessagesQuery { Channel = channel, Group = group, First = first, Last = last });
 
-    private static string QueryOf(string channel, ulong group) =>
-        string.Create(CultureInfo.InvariantCulture, $"channel={Uri.EscapeDataString(channel)}&group={group}");
-
-    private async Task<ReadOnlyMemory<byte>> FetchAsync(string step)
+    private async Task<ReadOnlyMemory<byte>> FetchAsync<TQuery>(Operation<TQuery> step, TQuery query)
+        where TQuery : class
     {
         var begun = client.Time.GetTimestamp();
         while (true)
@@ -30,7 +29,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
             var mayRepeat = _hasAnswered && client.Time.GetElapsedTime(begun) < Patience;
             try
             {
-                var (file, refusal) = await client.DownloadAsync($"backup/{step}", cancellation);
+                var (file, refusal) = await client.DownloadAsync(step, query, cancellation);
                 if (file is not null)
                 {
                     return await ReadAsync(file);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -23,28 +24,40 @@ internal sealed class StreamCommand(AdminConsole console)
 
     public Command Create()
     {
-        var list = new ListOptions(
-            "name", ["name", "subjects", "leader"], ["messages", "bytes", "rate", "replicas", "consumers", "stalled", "max_lag", "pending"]);
+        var list = new ListOptions<StreamColumn>(
+            StreamColumn.Name,
+            [StreamColumn.Name, StreamColumn.Subjects, StreamColumn.Leader],
+            [
+                StreamColumn.Messages, StreamColumn.Bytes, StreamColumn.Rate, StreamColumn.Replicas, StreamColumn.Consumers, StreamColumn.Stalled,
+                StreamColumn.MaxLag, StreamColumn.Pending,
+            ]);
         var messages = new MessageCommands(console, _stream);
         return console.Extend(new Command(Name, "Show and change the streams of a running server or cluster")
         {
-            console.Read(list.Create("List streams with sizes, consumers and lag"), "streams", list.Read, StreamTables.Streams),
-            console.Read(Define("show", "info", "Show a stream's subjects, limits, replicas and rate"), "stream", Named, StreamTables.Stream),
+            console.Read(list.Create("List streams with sizes, consumers and lag"), Operations.ListStreams, list.Read<StreamsQuery>, StreamTables.Streams),
+            console.Read(
+                Define("show", "info", "Show a stream's subjects, limits, replicas and rate"),
+                Operations.ShowStream,
+                parse => new() { Stream = StreamOf(parse) },
+                StreamTables.Stream),
             messages.Search("messages"),
             messages.Resend(),
-            console.Act(_config.AddTo(Define("add", "create", "Create a stream")), "streams/create", Configured),
-            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), "streams/update", Configured),
+            console.Act(_config.AddTo(Define("add", "create", "Create a stream")), Operations.CreateStream, Configured),
+            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateStream, Configured),
             Purge(),
-            console.Act(Define("delete", "rm", "Delete a stream with its messages and consumers"), "streams/delete", Named),
+            console.Act(
+                Define("delete", "rm", "Delete a stream with its messages and consumers"),
+                Operations.DeleteStream,
+                parse => new() { Stream = StreamOf(parse) }),
         });
     }
 
     /// <summary>The alias is the word of the <c>nats</c> command.</summary>
     private Command Define(string name, string alias, string description) => new(name, description) { Aliases = { alias }, Arguments = { _stream } };
 
-    private Dictionary<string, object?> Named(ParseResult parse) => new() { ["stream"] = parse.GetValue(_stream) };
+    private string StreamOf(ParseResult parse) => parse.GetRequiredValue(_stream);
 
-    private Dictionary<string, object?> Configured(ParseResult parse) => new(Named(parse)) { ["config"] = _config.Read(parse) };
+    private StreamConfigRequest Configured(ParseResult parse) => new() { Stream = StreamOf(parse), Config = _config.Read(parse) };
 
     private Command Purge()
     {
@@ -53,7 +66,7 @@ internal sealed class StreamCommand(AdminConsole console)
         var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = OptionValues.Number };
         return console.Act(
             new Command("purge", "Remove messages of a stream (default: all)") { _stream, subject, before, keep },
-            "streams/purge",
-            parse => new(Named(parse)) { ["subject"] = parse.GetValue(subject), ["before"] = parse.GetValue(before), ["keep"] = parse.GetValue(keep) });
+            Operations.PurgeStream,
+            parse => new() { Stream = StreamOf(parse), Subject = parse.GetValue(subject), Before = parse.GetValue(before), Keep = parse.GetValue(keep) });
     }
 }

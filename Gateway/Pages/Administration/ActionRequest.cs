@@ -1,12 +1,9 @@
-using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The body of a cluster action; each action reads only the properties that it needs.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record ActionRequest : IActionRequest
+public sealed record ActionRequest : ActionBody
 {
     /// <summary>The node that the action is about.</summary>
     public string? NodeId { get; init; }
@@ -16,56 +13,39 @@ internal sealed record ActionRequest : IActionRequest
 
     /// <summary>The node that is to lead.</summary>
     public string? To { get; init; }
-
-    /// <summary>Only report what would be done.</summary>
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/clients/close</c>, which names a session of NATS Streaming, or a connection and its server.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record CloseClientRequest : IActionRequest
+public sealed record CloseClientRequest : ActionBody
 {
     public string? ClientId { get; init; }
 
     public string? ServerId { get; init; }
 
     public ulong? Cid { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/create</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record CreateChannelRequest : IActionRequest
+public sealed record CreateChannelRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
-
-    public bool DryRun { get; init; }
+    public required string Channel { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/delete</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record DeleteChannelRequest : IActionRequest
+public sealed record DeleteChannelRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
     /// <summary>Delete the channel even if clients receive from it.</summary>
     public bool Force { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/delete_durable</c>. Client or queue group are needed where several durables have the name.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record DeleteDurableRequest : IActionRequest
+public sealed record DeleteDurableRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
-    [Required]
-    public string? DurableName { get; init; }
+    public required string DurableName { get; init; }
 
     /// <summary>The client that owns the durable; not for a queue group.</summary>
     public string? ClientId { get; init; }
@@ -75,56 +55,41 @@ internal sealed record DeleteDurableRequest : IActionRequest
 
     /// <summary>Delete the durable even if clients receive from it.</summary>
     public bool Force { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/delete_message</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record DeleteMessageRequest : IActionRequest
+public sealed record DeleteMessageRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
-    [Required]
-    public ulong? Sequence { get; init; }
-
-    public bool DryRun { get; init; }
+    public required ulong Sequence { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/publish</c>; the payload is either text or bytes.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record PublishMessageRequest : IActionRequest
+public sealed record PublishMessageRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
     public string? Text { get; init; }
 
     public byte[]? Base64 { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/channels/purge</c>; without a bound all messages are removed.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record PurgeChannelRequest : IActionRequest
+public sealed record PurgeChannelRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
     /// <summary>Messages below this sequence are removed.</summary>
     public ulong? Before { get; init; }
 
     /// <summary>Number of the newest messages to keep.</summary>
     public ulong? Keep { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
-/// <summary>The body of an action.</summary>
-internal interface IActionRequest
+/// <summary>The body of an action. A property that is <c>required</c> is never null when the action runs.</summary>
+public abstract record ActionBody
 {
     /// <summary>Only report what would be done.</summary>
-    bool DryRun { get; }
+    public bool DryRun { get; init; }
 }

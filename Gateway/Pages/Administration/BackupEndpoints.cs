@@ -1,10 +1,5 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json.Serialization;
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -18,36 +13,59 @@ internal sealed class BackupEndpoints(IServiceProvider services)
 
     private IRestoreAdministration Restores => services.GetRequiredService<IRestoreAdministration>();
 
-    /// <summary>
-    /// Maps <c>POST /bayou/backup</c> with <c>list</c>, <c>state</c>, <c>messages</c> and <c>saved</c> below it, <c>POST /bayou/restore</c> and
-    /// <c>GET /bayou/keys</c>.
-    /// </summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public Task<Download> WriteAsync(BackupQuery query)
     {
-        responder.MapFile(endpoints, "/bayou/backup", (query, file, cancellation) =>
-            Backups.WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));
-        MapStep("list", query => Source.ListAsync(ChannelFilter.Parse(query).Pattern));
-        MapStep("state", query => Source.CaptureAsync(query.Require("channel"), query.GetUlong("group")));
-        MapStep("messages", query => Source.ReadAsync(query.Require("channel"), query.GetUlong("group"), query.GetUlong("first"), query.GetUlong("last")));
-        responder.MapAction<BackupSavedRequest>(endpoints, "/bayou/backup/saved", request =>
-            request.TakenAt is not { } time ? AdministrationResponder.Missing("taken_at") : request.DryRun ? NoDryRun() : Backups.NoteSavedAsync(time));
-        responder.MapAction<RestorePortion>(endpoints, "/bayou/restore", request =>
-            request is not { Id: { } id, Base64: { } bytes } ? AdministrationResponder.Missing(request.Id is null ? "id" : "base64")
-            : request.DryRun ? NoDryRun()
-            : Restores.AddAsync(id, request.Offset, bytes));
-        responder.MapContents<KeyUsageReport>(endpoints, "/bayou/keys", CountKeysAsync);
-
-        void MapStep(string name, Func<IQueryCollection, Task<ReadOnlyMemory<byte>>> read) =>
-            responder.MapFile(endpoints, $"/bayou/backup/{name}", async (query, file, cancellation) => await file.WriteAsync(await read(query), cancellation));
+        var pattern = ChannelEndpoints.CheckPattern(query.Channel);
+        return Task.FromResult(new Download((file, cancellation) => Backups.WriteAsync(pattern, file, cancellation)));
     }
 
-    private static Task<AdminResult> NoDryRun() => Task.FromResult(new AdminResult { Outcome = AdminOutcome.Incomplete, Message = "This has no dry run." });
+    public async Task<Download> ListAsync(BackupQuery query) => Download.Of(await Source.ListAsync(ChannelEndpoints.CheckPattern(query.Channel)));
 
-    private async Task<IResult> CountKeysAsync(IQueryCollection query)
+    public async Task<Download> CaptureAsync(BackupStateQuery query) => Download.Of(await Source.CaptureAsync(query.Channel, query.Group));
+
+    public async Task<Download> ReadAsync(BackupMessagesQuery query) =>
+        Download.Of(await Source.ReadAsync(query.Channel, query.Group, query.First, query.Last));
+
+    public Task<AdminResult> NoteSavedAsync(BackupSavedRequest request) => request.DryRun ? throw NoDryRun() : Backups.NoteSavedAsync(request.TakenAt);
+
+    public Task<AdminResult> RestoreAsync(RestorePortion request) =>
+        request.DryRun ? throw NoDryRun() : Restores.AddAsync(request.Id, request.Offset, request.Base64);
+
+    public async Task<KeyUsageReport> CountKeysAsync()
     {
         var usage = await services.GetRequiredService<IKeyAdministration>().CountAsync();
         return new KeyUsageReport { State = usage.State, Streams = usage.Streams };
     }
+
+    private static AdminRefusedException NoDryRun() => AdminRefusedException.Invalid("This has no dry run.");
+}
+
+public sealed record BackupQuery
+{
+    /// <summary>A channel, a stream, or a pattern such as orders.&gt;; all of them if missing.</summary>
+    public string? Channel { get; init; }
+}
+
+public sealed record BackupStateQuery
+{
+    /// <summary>As the list names it.</summary>
+    public required string Channel { get; init; }
+
+    /// <summary>As the list names it.</summary>
+    public required ulong Group { get; init; }
+}
+
+public sealed record BackupMessagesQuery
+{
+    /// <inheritdoc cref="BackupStateQuery.Channel"/>
+    public required string Channel { get; init; }
+
+    /// <inheritdoc cref="BackupStateQuery.Group"/>
+    public required ulong Group { get; init; }
+
+    public ulong First { get; init; }
+
+    public ulong Last { get; init; }
 }
 
 /// <summary>The content of <c>/bayou/keys</c>.</summary>
@@ -59,26 +77,17 @@ internal sealed record KeyUsageReport : Report
 }
 
 /// <summary>The body of <c>/bayou/backup/saved</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record BackupSavedRequest : IActionRequest
+public sealed record BackupSavedRequest : ActionBody
 {
-    [Required]
-    public DateTimeOffset? TakenAt { get; init; }
-
-    public bool DryRun { get; init; }
+    public required DateTimeOffset TakenAt { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/restore</c>: the next bytes of the backup of one stream.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record RestorePortion : IActionRequest
+public sealed record RestorePortion : ActionBody
 {
-    [Required]
-    public string? Id { get; init; }
+    public required string Id { get; init; }
 
     public long Offset { get; init; }
 
-    [Required]
-    public byte[]? Base64 { get; init; }
-
-    public bool DryRun { get; init; }
+    public required byte[] Base64 { get; init; }
 }

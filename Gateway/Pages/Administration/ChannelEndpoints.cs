@@ -1,47 +1,31 @@
 using System.Text;
+using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for channels, their subscriptions and durables.</summary>
-internal sealed class ChannelEndpoints(IChannelAdministration administration, Partition? partition = null)
+internal sealed class ChannelEndpoints(IChannelAdministration administration, AccountTable accounts, Partition? partition = null)
 {
-    /// <summary>
-    /// Maps <c>GET /bayou/channels</c> and <c>GET /bayou/subscriptions</c>, and <c>POST /bayou/channels/create</c>, <c>publish</c>, <c>purge</c>,
-    /// <c>delete</c>, <c>delete_message</c>, <c>delete_durable</c> and
-    /// <c>move_durable</c>.
-    /// </summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
-    {
-        AdministrationResponder.MapPage(endpoints, "/bayou/channels", ReadChannelsAsync);
-        AdministrationResponder.MapPage(endpoints, "/bayou/subscriptions", ReadSubscriptionsAsync);
-        responder.MapAction<CreateChannelRequest>(endpoints, "/bayou/channels/create", Create);
-        responder.MapAction<PublishMessageRequest>(endpoints, "/bayou/channels/publish", Publish);
-        responder.MapAction<PurgeChannelRequest>(endpoints, "/bayou/channels/purge", Purge);
-        responder.MapAction<DeleteChannelRequest>(endpoints, "/bayou/channels/delete", request => request.Channel is { } channel
-            ? administration.DeleteAsync(channel, request.Force, request.DryRun)
-            : AdministrationResponder.Missing("channel"));
-        responder.MapAction<DeleteMessageRequest>(endpoints, "/bayou/channels/delete_message", DeleteMessage);
-        responder.MapAction<DeleteDurableRequest>(endpoints, "/bayou/channels/delete_durable", DeleteDurable);
-        responder.MapAction<MoveDurableRequest>(endpoints, "/bayou/channels/move_durable", MoveDurable);
-    }
+    /// <summary>Gives the pattern of a query, or the pattern of all channels if it has none.</summary>
+    public static string CheckPattern(string? pattern) => pattern is null || ChannelPattern.IsValid(pattern)
+        ? pattern ?? ChannelPattern.All
+        : throw AdminRefusedException.Invalid(
+            $"\"{pattern}\" is neither a channel nor a pattern. Allowed are: tokens separated by dots; * in the place of one token; > in the place of "
+                + "the last ones");
 
-    private async Task<ChannelsReport> ReadChannelsAsync(IQueryCollection query)
+    public async Task<ChannelsReport> ReadChannelsAsync(ChannelsQuery query)
     {
-        var filter = ChannelFilter.Parse(query);
-        var page = await ListAsync(filter, query);
+        var page = await ListAsync(query);
         return new ChannelsReport
         {
-            Offset = filter.Offset,
-            Limit = filter.Limit,
+            Offset = query.Offset,
+            Limit = query.Limit,
             Count = page.Items.Count,
             Total = page.Total,
             Channels = [.. page.Items.Select(ChannelOverview.Of)],
@@ -49,110 +33,150 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
         };
     }
 
-    private async Task<SubscriptionsReport> ReadSubscriptionsAsync(IQueryCollection query)
+    public async Task<SubscriptionsReport> ReadSubscriptionsAsync(SubscriptionsQuery query)
     {
-        var filter = ChannelFilter.Parse(query);
-        var isWanted = SubscriptionFilter.Parse(query);
-        var page = await ListAsync(filter, query);
+        var page = await ListAsync(query);
         return new SubscriptionsReport
         {
-            Offset = filter.Offset,
-            Limit = filter.Limit,
+            Offset = query.Offset,
+            Limit = query.Limit,
             Count = page.Items.Count,
             Total = page.Total,
-            Subscriptions = [.. page.Items.SelectMany(SubscriptionOverview.AllOf).Where(isWanted)],
+            Subscriptions = [.. page.Items.SelectMany(SubscriptionOverview.AllOf).Where(query.Matches)],
             Unanswered = page.Unanswered,
         };
     }
 
-    /// <summary>With the parameter <c>only</c>, the other channels take no room on a page.</summary>
-    private async Task<StatsPage<ChannelStats>> ListAsync(ChannelFilter filter, IQueryCollection query)
+    public async Task<AdminResult> CreateAsync(CreateChannelRequest request)
     {
-        Func<ChannelStats, bool>? isWanted = query["only"].ToString() switch
+        var key = ChannelKey.Parse(request.Channel);
+        if (!StanNames.IsChannel(Encoding.UTF8.GetBytes(key.Name)))
         {
-            "" => null,
-            "stan" => static channel => StanNames.IsChannel(Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Name).Name)),
-            "subscribed" => static channel => channel.Subscriptions.Count > 0,
-            var other => throw new MonitoringQueryException($"There are no channels \"{other}\". Allowed are: stan, subscribed"),
-        };
-        var account = query["account"].ToString();
-        if (isWanted is null && account.Length == 0)
-        {
-            return await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
+            throw AdminRefusedException.Invalid(
+                $"\"{request.Channel}\" is no name for a channel.", "tokens separated by dots, none of them empty, without the characters / * >");
         }
 
-        var all = await administration.ListAsync(account.Length == 0 ? filter.Pattern : ChannelPattern.All, 0, int.MaxValue);
-        var found = all.Items.Where(channel => isWanted?.Invoke(channel) != false
-            && (account.Length == 0 || ChannelKey.Matches($"{account}/{filter.Pattern}", channel.Name))).ToList();
-        return new StatsPage<ChannelStats>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
+        await CheckAccountAsync(key.Account);
+        if (partition is not null && !partition.Owns(key.Name))
+        {
+            throw new AdminRefusedException(
+                AdminOutcome.Refused, $"Channel {key} is none of those that this server has by its partitioning.", partition.Channels);
+        }
+
+        return await administration.CreateAsync(key.ToString(), request.DryRun);
     }
 
-    private Task<AdminResult> Create(CreateChannelRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : !StanNames.IsChannel(Encoding.UTF8.GetBytes(channel)) ? Refuse(
-            AdminOutcome.Incomplete,
-            $"\"{channel}\" is no name for a channel.",
-            ["tokens separated by dots, none of them empty, without the characters / * >"])
-        : partition is not null && !partition.Owns(channel) ? Refuse(
-            AdminOutcome.Refused,
-            $"Channel {channel} is none of those that this server has by its partitioning.",
-            partition.Channels)
-        : administration.CreateAsync(channel, request.DryRun);
+    public Task<AdminResult> PublishAsync(PublishMessageRequest request)
+    {
+        var payload = request switch
+        {
+            { Text: not null, Base64: not null } => throw AdminRefusedException.Invalid("A message has one content.", "text", "base64"),
+            { Text: { } text } => Encoding.UTF8.GetBytes(text),
+            _ => request.Base64 ?? throw AdminRefusedException.Lacks("text"),
+        };
+        return administration.PublishAsync(request.Channel, payload, request.DryRun);
+    }
 
-    private Task<AdminResult> Publish(PublishMessageRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : request is { Text: null, Base64: null } ? AdministrationResponder.Missing("text")
-        : request is { Text: not null, Base64: not null } ? Refuse(AdminOutcome.Incomplete, "A message has one content.", ["text", "base64"])
-        : administration.PublishAsync(channel, request.Base64 ?? Encoding.UTF8.GetBytes(request.Text!), request.DryRun);
+    public Task<AdminResult> PurgeAsync(PurgeChannelRequest request) => request is { Before: not null, Keep: not null }
+        ? throw AdminRefusedException.Invalid("Two bounds do not go together.", "before", "keep", "neither, and all messages go")
+        : administration.PurgeAsync(request.Channel, request.Before, request.Keep, request.DryRun);
 
-    private Task<AdminResult> Purge(PurgeChannelRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : request is { Before: not null, Keep: not null } ? Refuse(
-            AdminOutcome.Incomplete, "Two bounds do not go together.", ["before", "keep", "neither, and all messages go"])
-        : administration.PurgeAsync(channel, request.Before, request.Keep, request.DryRun);
+    public Task<AdminResult> DeleteAsync(DeleteChannelRequest request) => administration.DeleteAsync(request.Channel, request.Force, request.DryRun);
 
-    private Task<AdminResult> DeleteMessage(DeleteMessageRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : request.Sequence is not { } sequence ? AdministrationResponder.Missing("sequence")
-        : administration.DeleteMessageAsync(channel, sequence, request.DryRun);
+    public Task<AdminResult> DeleteMessageAsync(DeleteMessageRequest request) =>
+        administration.DeleteMessageAsync(request.Channel, request.Sequence, request.DryRun);
 
-    private Task<AdminResult> DeleteDurable(DeleteDurableRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : request.DurableName is not { } durable ? AdministrationResponder.Missing("durable_name")
-        : request is { ClientId: not null, QueueGroup: not null } ? RefuseTwoOwners()
-        : administration.DeleteDurableAsync(channel, new DurableKey(durable, request.ClientId, request.QueueGroup), request.Force, request.DryRun);
+    public Task<AdminResult> DeleteDurableAsync(DeleteDurableRequest request) =>
+        administration.DeleteDurableAsync(request.Channel, KeyOf(request.DurableName, request.ClientId, request.QueueGroup), request.Force, request.DryRun);
 
-    private Task<AdminResult> MoveDurable(MoveDurableRequest request) =>
-        request.Channel is not { } channel ? AdministrationResponder.Missing("channel")
-        : request.DurableName is not { } durable ? AdministrationResponder.Missing("durable_name")
-        : request is { ClientId: not null, QueueGroup: not null } ? RefuseTwoOwners()
-        : request.To is null ? AdministrationResponder.Missing("to")
-        : request.ReadPosition() is not { } position ? Refuse(
-            AdminOutcome.Incomplete, $"\"{request.To}\" is no place in a channel.", ["first", "newest", "a sequence", "a time such as 2026-01-31T14:00Z"])
-        : administration.MoveDurableAsync(channel, new DurableKey(durable, request.ClientId, request.QueueGroup), position, request.DryRun);
+    public Task<AdminResult> MoveDurableAsync(MoveDurableRequest request)
+    {
+        var durable = KeyOf(request.DurableName, request.ClientId, request.QueueGroup);
+        var position = request.ReadPosition() ?? throw AdminRefusedException.Invalid(
+            $"\"{request.To}\" is no place in a channel.", "first", "newest", "a sequence", "a time such as 2026-01-31T14:00Z");
+        return administration.MoveDurableAsync(request.Channel, durable, position, request.DryRun);
+    }
 
-    private static Task<AdminResult> RefuseTwoOwners() =>
-        Refuse(AdminOutcome.Incomplete, "A durable belongs to one client or to a queue group.", ["client_id", "queue_group"]);
+    private static DurableKey KeyOf(string name, string? client, string? group) => client is not null && group is not null
+        ? throw AdminRefusedException.Invalid("A durable belongs to one client or to a queue group.", "client_id", "queue_group")
+        : new DurableKey(name, client, group);
 
-    private static Task<AdminResult> Refuse(AdminOutcome outcome, string message, IReadOnlyList<string> allowed) =>
-        Task.FromResult(new AdminResult { Outcome = outcome, Message = message, Allowed = allowed });
+    /// <summary>Refuses an account in which no client could use a channel.</summary>
+    private async Task CheckAccountAsync(string name)
+    {
+        if (name == ChannelKey.Global)
+        {
+            return;
+        }
+
+        if (name == accounts.System.Name)
+        {
+            throw new AdminRefusedException(AdminOutcome.Refused, $"{name} is the system account, which has no channels.");
+        }
+
+        await accounts.LoadAsync(name);
+        if (accounts.Find(name)?.Options is null)
+        {
+            throw AdminRefusedException.NotFound($"There is no account \"{name}\".");
+        }
+    }
+
+    /// <summary>Channels that the query leaves out take no room on a page.</summary>
+    private async Task<StatsPage<ChannelStats>> ListAsync(ChannelsQuery query)
+    {
+        var pattern = CheckPattern(query.Channel);
+        if (query is { Only: null, Account: null })
+        {
+            return await administration.ListAsync(pattern, query.Offset, query.Limit);
+        }
+
+        var all = await administration.ListAsync(query.Account is null ? pattern : ChannelPattern.All, 0, int.MaxValue);
+        var found = all.Items.Where(channel => IsChosen(channel, query.Only)
+            && (query.Account is null || ChannelKey.Matches($"{query.Account}/{pattern}", channel.Name))).ToList();
+        return new StatsPage<ChannelStats>(found.Count, [.. found.Skip(query.Offset).Take(query.Limit)]) { Unanswered = all.Unanswered };
+    }
+
+    private static bool IsChosen(ChannelStats channel, ChannelChoice? only) => only switch
+    {
+        ChannelChoice.Stan => StanNames.IsChannel(Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Name).Name)),
+        ChannelChoice.Subscribed => channel.Subscriptions.Count > 0,
+        _ => true,
+    };
 }
 
-/// <summary>Selects the channels that a page shows.</summary>
-internal sealed record ChannelFilter(string Pattern, int Offset, int Limit)
+public record ChannelsQuery : PagedQuery, IAccountQuery, IAccountRequest
 {
-    /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
-    public static ChannelFilter Parse(IQueryCollection query)
-    {
-        string? pattern = query["channel"];
-        if (!string.IsNullOrEmpty(pattern) && !ChannelPattern.IsValid(pattern))
-        {
-            throw new MonitoringQueryException(
-                $"\"{pattern}\" is neither a channel nor a pattern. Allowed are: tokens separated by dots; * in the place of one token; > in the place of "
-                    + "the last ones");
-        }
+    /// <summary>A channel, or a pattern with * and &gt;.</summary>
+    public string? Channel { get; init; }
 
-        var (offset, limit) = query.GetPage();
-        return new ChannelFilter(string.IsNullOrEmpty(pattern) ? ChannelPattern.All : pattern, offset, limit);
-    }
+    public string? Account { get; init; }
+
+    /// <summary>Leaves out streams, or channels without subscriptions.</summary>
+    [UnknownChoice("There are no channels")]
+    public ChannelChoice? Only { get; init; }
+
+    // Beside an account, the pattern is one within that account.
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Account = account.Name, Channel = account.Unqualify(Channel) };
+}
+
+public sealed record SubscriptionsQuery : ChannelsQuery
+{
+    /// <summary>Only those of this state.</summary>
+    public SubscriptionHealth? State { get; init; }
+
+    /// <summary>Only those that this client receives from, or did last.</summary>
+    public string? Client { get; init; }
+
+    /// <summary>Only durables.</summary>
+    public bool Durable { get; init; }
+
+    internal bool Matches(SubscriptionOverview subscription) => (State is null || subscription.State == State)
+        && (Client is null || subscription.Members.Any(member => member.ClientId == Client))
+        && (!Durable || subscription.DurableName is not null);
+}
+
+public enum ChannelChoice
+{
+    Stan,
+    Subscribed,
 }

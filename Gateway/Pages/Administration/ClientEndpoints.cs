@@ -2,42 +2,35 @@ using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The clients of all servers and gateways.</summary>
 internal sealed class ClientEndpoints(IClientAdministration clients)
 {
-    private static readonly ListOrder<ConnectedClient> Order = new(
+    private static readonly ListOrder<ConnectedClient, ClientColumn> Order = new(
         static row => [row.Name, row.User, row.Account, row.Lang, row.Server, row.Address, .. row.Sessions],
-        ("name", static row => row.Sessions is [var session, ..] ? session : $"{row.Name} {row.Server} {row.Cid:d20}"),
-        ("user", static row => row.User),
-        ("account", static row => row.Account),
-        ("lang", static row => $"{row.Lang} {row.Version}"),
-        ("server", static row => row.Server),
-        ("address", static row => row.Address),
-        ("uptime_seconds", static row => row.UptimeSeconds),
-        ("pending_bytes", static row => row.PendingBytes),
-        ("subscriptions", static row => row.Subscriptions),
-        ("in_msgs", static row => row.InMsgs),
-        ("out_msgs", static row => row.OutMsgs));
+        (ClientColumn.Name, static row => row.Sessions is [var session, ..] ? session : $"{row.Name} {row.Server} {row.Cid:d20}"),
+        (ClientColumn.User, static row => row.User),
+        (ClientColumn.Account, static row => row.Account),
+        (ClientColumn.Lang, static row => $"{row.Lang} {row.Version}"),
+        (ClientColumn.Server, static row => row.Server),
+        (ClientColumn.Address, static row => row.Address),
+        (ClientColumn.UptimeSeconds, static row => row.UptimeSeconds),
+        (ClientColumn.PendingBytes, static row => row.PendingBytes),
+        (ClientColumn.Subscriptions, static row => row.Subscriptions),
+        (ClientColumn.InMsgs, static row => row.InMsgs),
+        (ClientColumn.OutMsgs, static row => row.OutMsgs));
 
-    /// <summary>Maps <c>GET /bayou/clients</c> and <c>POST /bayou/clients/close</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public Task<AdminResult> CloseAsync(CloseClientRequest request) => request switch
     {
-        AdministrationResponder.MapPage(endpoints, "/bayou/clients", ListAsync);
-        responder.MapAction<CloseClientRequest>(endpoints, "/bayou/clients/close", request => request switch
-        {
-            { ServerId: { } server, Cid: { } cid } => clients.CloseAsync(server, cid, request.DryRun),
-            { Cid: not null } => AdministrationResponder.Missing("server_id"),
-            { ClientId: { } session } when ChannelKey.Parse(session).Name is var id && StanNames.IsClientId(id) => clients.CloseAsync(session, request.DryRun),
-            _ => AdministrationResponder.Missing("client_id"),
-        });
-    }
+        { ServerId: { } server, Cid: { } cid } => clients.CloseAsync(server, cid, request.DryRun),
+        { Cid: not null } => throw AdminRefusedException.Lacks("server_id"),
+        { ClientId: { } session } when StanNames.IsClientId(ChannelKey.Parse(session).Name) => clients.CloseAsync(session, request.DryRun),
+        _ => throw AdminRefusedException.Lacks("client_id"),
+    };
 
-    private async Task<ConnectionsReport> ListAsync(IQueryCollection query)
+    public async Task<ConnectionsReport> ListAsync(ClientsQuery query)
     {
         var census = await clients.ListAsync();
         var unconnected = census.Unconnected.Select(static session =>
@@ -53,6 +46,28 @@ internal sealed class ClientEndpoints(IClientAdministration clients)
             UnansweredCount = census.UnansweredCount,
         };
     }
+}
+
+public sealed record ClientsQuery : ListQuery<ClientColumn>, IAccountQuery, IAccountRequest
+{
+    public string? Account { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Account = account.Name };
+}
+
+public enum ClientColumn
+{
+    Name,
+    User,
+    Account,
+    Lang,
+    Server,
+    Address,
+    UptimeSeconds,
+    PendingBytes,
+    Subscriptions,
+    InMsgs,
+    OutMsgs,
 }
 
 /// <summary>The content of <c>/bayou/clients</c>.</summary>

@@ -7,13 +7,12 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>
-/// Offers the pages and actions under <c>/bayou</c> to NATS clients, so that the client port is enough to operate a cluster. <c>/bayou/streams/purge</c> is
+/// Offers the <see cref="Operations"/> to NATS clients, so that the client port is enough to operate a cluster. <c>/bayou/streams/purge</c> is
 /// <c>$JS.API.BAYOU.streams.purge</c>; the payload is an action's JSON or a page's query. A long answer comes in parts, each of which names the next.
 /// </summary>
 public sealed class ClientRequests
@@ -46,17 +45,8 @@ public sealed class ClientRequests
         _time = services.GetRequiredService<TimeProvider>();
     }
 
-    /// <summary>Adds what a server needs for <see cref="Serve(IEndpointRouteBuilder)"/>, and to answer its gateways.</summary>
-    public static void AddTo(IServiceCollection services) =>
-        services.AddSingleton<LocalPages>().AddSingleton<IPageService>(static provider => provider.GetRequiredService<LocalPages>());
-
-    /// <summary>Begins to take requests in every account, for the endpoints that <see cref="AdministrationEndpoints"/> has mapped.</summary>
-    public static void Serve(IEndpointRouteBuilder routes)
-    {
-        var pages = routes.ServiceProvider.GetRequiredService<LocalPages>();
-        pages.Use(routes);
-        Serve(routes.ServiceProvider, pages);
-    }
+    /// <summary>Begins to take requests in every account of a server.</summary>
+    public static void Serve(IServiceProvider services) => Serve(services, services.GetRequiredService<LocalPages>());
 
     /// <summary>Does the same in a gateway, which checks the rights of its clients and has a server do the rest.</summary>
     public static void Relay(IServiceProvider services) => Serve(services, ActivatorUtilities.CreateInstance<RemotePages>(services));
@@ -98,10 +88,9 @@ public sealed class ClientRequests
             var (page, reply) = (Encoding.UTF8.GetString(message.Subject[Prefix.Length..]), Encoding.UTF8.GetString(message.ReplyTo));
             try
             {
-                var text = message.Payload.Length <= AdministrationResponder.MaxRequestBytes
+                var text = message.Payload.Length <= RequestText.MaxBytes
                     ? Encoding.UTF8.GetString(message.Payload)
-                    : throw new ClientRefusedException(
-                        StatusCodes.Status400BadRequest, $"The request is longer than {AdministrationResponder.MaxRequestBytes} bytes.");
+                    : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"The request is longer than {RequestText.MaxBytes} bytes.");
                 if (page == Next)
                 {
                     Continue(client, text, reply);
@@ -111,14 +100,9 @@ public sealed class ClientRequests
                     Begin(client, page, text, reply);
                 }
             }
-            catch (ClientRefusedException refusal)
+            catch (RequestRefusedException refusal)
             {
-                Refuse(reply, refusal.StatusCode, refusal.Message);
-            }
-            catch (InvalidOperationException)
-            {
-                // JSON can hold half of a surrogate pair, which no string is made of.
-                Refuse(reply, StatusCodes.Status400BadRequest, "The body is no JSON object of the allowed properties.");
+                Send(reply, ClientAnswer.Whole(refusal.Answer));
             }
         }
 
@@ -129,19 +113,19 @@ public sealed class ClientRequests
 
         private void Begin(IPublisher client, string page, string text, string reply)
         {
-            if (owner._pages.KindOf(page) is not { } kind)
+            if (Operations.Find(page) is not { } operation)
             {
                 Send(reply, ClientAnswer.Unknown);
                 return;
             }
 
-            var request = owner._rights.Admit(client, page, kind, text);
+            var request = owner._rights.Admit(client, operation, text);
             var user = request.IsAdministrator ? null : client.User ?? "";
             lock (_answered)
             {
                 _answered.Add(_answered.Count(other => other == user) < MaxAnswersOfUser && (user is null || _answered.Count < MaxAnswersOfAccount)
                     ? user
-                    : throw new ClientRefusedException(StatusCodes.Status503ServiceUnavailable, "Too many requests are under way. Try again."));
+                    : throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "Too many requests are under way. Try again."));
             }
 
             _ = Task.Run(() => AnswerAsync(client, user, request, reply));
@@ -151,11 +135,11 @@ public sealed class ClientRequests
         {
             if (!_waiting.TryGetValue(id, out var answer) || answer.Client != client || !answer.Asked.TrySetResult(reply))
             {
-                throw new ClientRefusedException(StatusCodes.Status404NotFound, "The rest of the answer is gone: the connection broke, or paused too long.");
+                throw new RequestRefusedException(StatusCodes.Status404NotFound, "The rest of the answer is gone: the connection broke, or paused too long.");
             }
         }
 
-        private async Task AnswerAsync(IPublisher client, string? user, ClientRequest request, string reply)
+        private async Task AnswerAsync(IPublisher client, string? user, AdmittedRequest request, string reply)
         {
             try
             {
@@ -194,8 +178,6 @@ public sealed class ClientRequests
             _waiting.TryRemove(id, out _);
             return asked.TrySetCanceled() ? null : await asked.Task;
         }
-
-        private void Refuse(string reply, int status, string reason) => Send(reply, ClientAnswer.Failure(status, reason));
 
         private void Send(string reply, AnswerPart part, string? next = null) => _publishers.SendWithHeaders(
             reply,

@@ -1,38 +1,25 @@
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for the cluster and its groups.</summary>
 internal sealed class ClusterEndpoints(IClusterAdministration administration)
 {
-    /// <summary>
-    /// Maps <c>GET /bayou/cluster</c> and <c>GET /bayou/groups</c>, and <c>POST /bayou/cluster/transfer</c>, <c>drain</c>, <c>add</c>,
-    /// <c>remove</c> and <c>balance</c>.
-    /// </summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
-    {
-        AdministrationResponder.MapPage(endpoints, "/bayou/cluster", ReadClusterAsync);
-        AdministrationResponder.MapPage(endpoints, "/bayou/groups", ReadGroupsAsync);
-        responder.MapAction<ActionRequest>(endpoints, "/bayou/cluster/transfer", request => request is { Group: { } group }
-            ? administration.TransferAsync(group.ToString(), request.To, request.DryRun)
-            : AdministrationResponder.Missing("group"));
-        MapNodeAction("drain", administration.DrainAsync);
-        MapNodeAction("add", administration.AddAsync);
-        MapNodeAction("remove", administration.RemoveAsync);
-        responder.MapAction<ActionRequest>(endpoints, "/bayou/cluster/balance", request => administration.BalanceAsync(request.DryRun));
+    public Task<AdminResult> TransferAsync(ActionRequest request) =>
+        administration.TransferAsync(request.Group?.ToString() ?? throw AdminRefusedException.Lacks("group"), request.To, request.DryRun);
 
-        void MapNodeAction(string name, Func<string, bool, Task<AdminResult>> act) =>
-            responder.MapAction<ActionRequest>(endpoints, $"/bayou/cluster/{name}", request =>
-                request.NodeId is { } node ? act(node, request.DryRun) : AdministrationResponder.Missing("node_id"));
-    }
+    public Task<AdminResult> DrainAsync(ActionRequest request) => administration.DrainAsync(NodeOf(request), request.DryRun);
 
-    private async Task<ClusterReport> ReadClusterAsync(IQueryCollection query)
+    public Task<AdminResult> AddAsync(ActionRequest request) => administration.AddAsync(NodeOf(request), request.DryRun);
+
+    public Task<AdminResult> RemoveAsync(ActionRequest request) => administration.RemoveAsync(NodeOf(request), request.DryRun);
+
+    public Task<AdminResult> BalanceAsync(ActionRequest request) => administration.BalanceAsync(request.DryRun);
+
+    public async Task<ClusterReport> ReadClusterAsync(ClusterQuery query)
     {
-        var cluster = await administration.DescribeAsync(withDisks: query.GetBool("disk"));
+        var cluster = await administration.DescribeAsync(withDisks: query.Disk);
         return new ClusterReport
         {
             NodeId = cluster.NodeId,
@@ -46,23 +33,63 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
         };
     }
 
-    private async Task<GroupsReport> ReadGroupsAsync(IQueryCollection query)
+    public async Task<GroupsReport> ReadGroupsAsync(GroupsQuery query)
     {
-        var filter = GroupFilter.Parse(query);
         var cluster = await administration.DescribeAsync(withDisks: false);
-        var groups = cluster.Groups.Where(filter.Matches).ToList();
-        var page = groups.Skip(filter.Offset).Take(filter.Limit).ToList();
+        var groups = cluster.Groups.Where(query.Matches).ToList();
+        var page = groups.Skip(query.Offset).Take(query.Limit).ToList();
         return new GroupsReport
         {
             NodeId = cluster.NodeId,
-            Offset = filter.Offset,
-            Limit = filter.Limit,
+            Offset = query.Offset,
+            Limit = query.Limit,
             Count = page.Count,
             Total = groups.Count,
             Groups = page,
             Unanswered = cluster.Unanswered,
         };
     }
+
+    private static string NodeOf(ActionRequest request) => request.NodeId ?? throw AdminRefusedException.Lacks("node_id");
+}
+
+public sealed record ClusterQuery
+{
+    /// <summary>Measure the files of each server.</summary>
+    public bool Disk { get; init; }
+}
+
+public sealed record GroupsQuery : PagedQuery
+{
+    public GroupTrouble? State { get; init; }
+
+    /// <summary>Only the group of this channel.</summary>
+    public string? Channel { get; init; }
+
+    internal bool Matches(GroupSummary group) => (Channel is null || group.Channel == Channel || group.Stream == Channel) && State switch
+    {
+        null => true,
+        GroupTrouble.Damaged => group.Damaged,
+        GroupTrouble.InOneZone => group.FatalZones is not null,
+        GroupTrouble.Moving => group.Moving,
+        GroupTrouble.NoLeader => group.Leader is null,
+        GroupTrouble.NoQuorum => !group.Quorum,
+        GroupTrouble.Stopped => group.Stopped,
+        GroupTrouble.UnderReplicated => group.UnderReplicated,
+        _ => throw new InvalidOperationException($"No filter is defined for {State}."),
+    };
+}
+
+/// <summary>The states in which a group needs attention.</summary>
+public enum GroupTrouble
+{
+    Damaged,
+    InOneZone,
+    Moving,
+    NoLeader,
+    NoQuorum,
+    Stopped,
+    UnderReplicated,
 }
 
 /// <summary>The content of <c>/bayou/groups</c>.</summary>

@@ -1,12 +1,8 @@
-using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -16,25 +12,9 @@ internal sealed class ConsumerEndpoints(
 {
     private const int MaxReaders = 50;
 
-    /// <summary>Maps <c>GET /bayou/consumer</c>, and <c>POST /bayou/consumers/create</c>, <c>update</c>, <c>pause</c> and <c>delete</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public async Task<ConsumerReport> ReadAsync(ConsumerQuery query)
     {
-        responder.MapContents<ConsumerReport>(endpoints, "/bayou/consumer", ReadAsync);
-        MapAction<ConsumerConfigRequest>("create", CreateAsync);
-        MapAction<ConsumerConfigRequest>("update", UpdateAsync);
-        MapAction<PauseConsumerRequest>("pause", PauseAsync);
-        MapAction<ConsumerRequest>("delete", DeleteAsync);
-
-        void MapAction<T>(string name, Func<string, string, T, Task<AdminResult>> act)
-            where T : ConsumerRequest => responder.MapAction<T>(endpoints, $"/bayou/consumers/{name}", request =>
-                request.Stream is not { } stream ? AdministrationResponder.Missing("stream")
-                : request.Consumer is not { } consumer ? AdministrationResponder.Missing("consumer")
-                : act(stream, consumer, request));
-    }
-
-    private async Task<IResult> ReadAsync(IQueryCollection query)
-    {
-        var (stream, name) = (query.Require("stream"), query.Require("consumer"));
+        var (stream, name) = (query.Stream, query.Consumer);
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
         var key = ChannelKey.Parse(stream);
         var readers = await clients.ListAsync(new ReaderQuestion(key.Account, $"{key.Name}.{name}", (string?)info["config"]!["deliver_subject"]));
@@ -61,27 +41,33 @@ internal sealed class ConsumerEndpoints(
             From = position.FirstPending > 0 ? position.FirstPending : position.LastSent + 1,
             Subjects = position.Filters,
             Limit = 1,
-            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
+            MaxPayloadBytes = ContentsQuery.MaxShownBytes,
         };
         return position.Lag + position.Pending > 0 && await messages.ReadAsync(channel, selection) is { Messages: [var message] } ? message : null;
     }
 
-    private async Task<AdminResult> CreateAsync(string stream, string name, ConsumerConfigRequest request)
+    public async Task<AdminResult> CreateAsync(ConsumerConfigRequest request)
     {
+        var (stream, name) = (request.Stream, request.Consumer);
         var config = ConfigChanges.Apply(new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit" }, request.Config);
         await (request.DryRun ? jetStream.RequestAsync("STREAM.INFO", stream) : PutAsync(stream, name, config, "create"));
         return ConfigChanges.Done($"Consumer {name} of {stream} is created.");
     }
 
-    private async Task<AdminResult> UpdateAsync(string stream, string name, ConsumerConfigRequest request) => await ConfigChanges.UpdateAsync(
-        $"Consumer {name} of {stream}", await jetStream.RequestAsync("CONSUMER.INFO", stream, name), request.Config, request.DryRun,
-        config => PutAsync(stream, name, config, "update"));
+    public async Task<AdminResult> UpdateAsync(ConsumerConfigRequest request)
+    {
+        var (stream, name) = (request.Stream, request.Consumer);
+        var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
+        return await ConfigChanges.UpdateAsync(
+            $"Consumer {name} of {stream}", info, request.Config, request.DryRun, config => PutAsync(stream, name, config, "update"));
+    }
 
     private Task<JsonObject> PutAsync(string stream, string name, JsonObject config, string action) => jetStream.RequestAsync(
         "CONSUMER.CREATE", stream, name, new JsonObject { ["stream_name"] = ChannelKey.Parse(stream).Name, ["config"] = config, ["action"] = action });
 
-    private async Task<AdminResult> PauseAsync(string stream, string name, PauseConsumerRequest request)
+    public async Task<AdminResult> PauseAsync(PauseConsumerRequest request)
     {
+        var (stream, name) = (request.Stream, request.Consumer);
         var until = request.Until is null ? null : ReadEnd(request.Until);
         var isPaused = (bool?)(await jetStream.RequestAsync("CONSUMER.INFO", stream, name))["paused"] == true;
         if (until is null && !isPaused)
@@ -100,15 +86,16 @@ internal sealed class ConsumerEndpoints(
     private string ReadEnd(string text)
     {
         var now = time.GetUtcNow();
-        var end = GoDuration.TryParse(text, out var pause) ? now + pause : AdministrationQuery.TryReadTime(text, out var moment) ? moment : now;
+        var end = GoDuration.TryParse(text, out var pause) ? now + pause : RequestText.TryReadTime(text, out var moment) ? moment : now;
         return end.UtcTicks > now.UtcTicks
             ? GoFormat.Time(DateTimeOffset.FromUnixTimeSeconds(end.ToUnixTimeSeconds() + (end.Millisecond > 0 ? 1 : 0)))
             : throw new AdminRefusedException(
                 AdminOutcome.Incomplete, $"\"{text}\" is neither a duration such as 90m nor a later time such as 2036-01-31T14:00Z.");
     }
 
-    private async Task<AdminResult> DeleteAsync(string stream, string name, ConsumerRequest request)
+    public async Task<AdminResult> DeleteAsync(ConsumerRequest request)
     {
+        var (stream, name) = (request.Stream, request.Consumer);
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
         if (!request.DryRun)
         {
@@ -118,6 +105,16 @@ internal sealed class ConsumerEndpoints(
         var left = ConfigChanges.Count((long)info["num_pending"]! + (long)info["num_ack_pending"]!, "message");
         return ConfigChanges.Done($"Consumer {name} of {stream} is deleted with its position, {left} before the end.");
     }
+}
+
+public sealed record ConsumerQuery : IAccountRequest
+{
+    /// <inheritdoc cref="StreamQuery.Stream"/>
+    public required string Stream { get; init; }
+
+    public required string Consumer { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
 }
 
 /// <summary>The content of <c>/bayou/consumer</c>.</summary>
@@ -144,24 +141,20 @@ internal sealed record ConsumerReport : Report
 }
 
 /// <summary>The body of <c>/bayou/consumers/delete</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal record ConsumerRequest : StreamRequest
+public record ConsumerRequest : StreamRequest, IAccountRequest
 {
-    [Required]
-    public string? Consumer { get; init; }
+    public required string Consumer { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/consumers/create</c> and <c>update</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record ConsumerConfigRequest : ConsumerRequest
+public sealed record ConsumerConfigRequest : ConsumerRequest
 {
     /// <inheritdoc cref="StreamConfigRequest.Config"/>
     public JsonObject? Config { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/consumers/pause</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record PauseConsumerRequest : ConsumerRequest
+public sealed record PauseConsumerRequest : ConsumerRequest
 {
     /// <summary>A time, or a duration from now; null ends a pause.</summary>
     public string? Until { get; init; }

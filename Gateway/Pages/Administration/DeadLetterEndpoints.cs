@@ -1,13 +1,9 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -17,37 +13,28 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
     /// <summary>A request for all letters stops after this time, well before its caller gives up.</summary>
     private static readonly TimeSpan LongestWork = TimeSpan.FromSeconds(5);
 
-    /// <summary>Maps <c>GET /bayou/dead_letters</c>, and <c>POST /bayou/dead_letters/resend</c> and <c>drop</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
-    {
-        responder.MapContents<DeadLettersReport>(endpoints, "/bayou/dead_letters", ReadAsync);
-        responder.MapAction<DeadLettersRequest>(endpoints, "/bayou/dead_letters/resend", request => ActAsync(request, isDropped: false));
-        responder.MapAction<DeadLettersRequest>(endpoints, "/bayou/dead_letters/drop", request => ActAsync(request, isDropped: true));
-    }
+    public Task<AdminResult> ResendAsync(DeadLettersRequest request) => ActAsync(request, isDropped: false);
 
-    private async Task<IResult> ReadAsync(IQueryCollection query)
+    public Task<AdminResult> DropAsync(DeadLettersRequest request) => ActAsync(request, isDropped: true);
+
+    public async Task<DeadLettersReport> ReadAsync(DeadLettersQuery query)
     {
-        var box = await OpenAsync(query.Require("stream"), query.Require("consumer"));
-        var limit = query.GetContentsLimit();
-        var (letters, page) = await FindAsync(box, string.IsNullOrEmpty(query["from"]) ? 0 : query.GetUlong("from"), before: null, limit);
+        var box = await OpenAsync(query.Stream, query.Consumer);
+        var (letters, page) = await FindAsync(box, query.From ?? 0, before: null, query.Limit);
         return new DeadLettersReport
         {
             Stream = box.Stream,
             Consumer = box.Consumer,
             StoredIn = box.Letters,
             LastSeq = page.LastSequence,
-            Next = NextOf(page, limit),
+            Next = NextOf(page, query.Limit),
             Messages = [.. letters.Select(MessageReport.Of)],
         };
     }
 
     private async Task<AdminResult> ActAsync(DeadLettersRequest request, bool isDropped)
     {
-        if (request is not { Stream: { } stream, Consumer: { } consumer })
-        {
-            return await AdministrationResponder.Missing(request.Stream is null ? "stream" : "consumer");
-        }
-
+        var (stream, consumer) = (request.Stream, request.Consumer);
         if (request.All ? request.Sequences is { Count: > 0 } : request.Sequences is not { Count: > 0 and <= MessageResend.MaxCount })
         {
             throw new AdminRefusedException(AdminOutcome.Incomplete, $"Name 1 to {MessageResend.MaxCount} sequences of dead letters, or ask for all.");
@@ -73,7 +60,11 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
                     break;
                 }
 
-                await (request.DryRun ? Task.CompletedTask : SettleAsync(box, sequence, isDropped, keepsLetters, count));
+                if (!request.DryRun)
+                {
+                    await SettleAsync(box, sequence, isDropped, keepsLetters, count);
+                }
+
                 count++;
             }
 
@@ -141,7 +132,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
             Before = before,
             Text = DeadLetterHeaders.LinesOf(ChannelKey.Parse(box.Stream).Name, box.Consumer),
             Limit = limit,
-            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
+            MaxPayloadBytes = ContentsQuery.MaxShownBytes,
         };
         var page = await messages.ReadAsync(box.Channel, selection) ?? throw NoStream(box.Letters);
 
@@ -168,6 +159,19 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
     private sealed record LetterBox(string Stream, string Consumer, string Letters, string Channel);
 }
 
+public sealed record DeadLettersQuery : ContentsQuery, IAccountRequest
+{
+    /// <inheritdoc cref="StreamQuery.Stream"/>
+    public required string Stream { get; init; }
+
+    public required string Consumer { get; init; }
+
+    /// <inheritdoc cref="MessagesQuery.From"/>
+    public ulong? From { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
+}
+
 /// <summary>The content of <c>/bayou/dead_letters</c>.</summary>
 internal sealed record DeadLettersReport : Report
 {
@@ -189,8 +193,7 @@ internal sealed record DeadLettersReport : Report
 }
 
 /// <summary>The body of <c>/bayou/dead_letters/resend</c> and <c>drop</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record DeadLettersRequest : ConsumerRequest
+public sealed record DeadLettersRequest : ConsumerRequest
 {
     /// <summary>Sequences in the stream that has the letters.</summary>
     [Length(1, MessageResend.MaxCount)]

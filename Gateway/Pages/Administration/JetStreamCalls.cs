@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Calls JetStream's API for the operator, and puts its errors into sentences.</summary>
-internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
+internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
 {
     /// <summary>JetStream's code for an account without it. Its status is that of a server that cannot answer now.</summary>
     private const int NotEnabledForAccount = 10039;
@@ -57,10 +57,4 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
     private static string Check(string name) => IsName(name)
         ? name
         : throw new AdminRefusedException(AdminOutcome.Incomplete, $"\"{name}\" is no name for a stream or consumer: it has no spaces, and none of . * > / \\");
-}
-
-/// <summary>Ends a page or action that cannot go on, with a sentence for the operator.</summary>
-internal sealed class AdminRefusedException(AdminOutcome outcome, string message) : Exception(message)
-{
-    public AdminResult Result => new() { Outcome = outcome, Message = Message };
 }

@@ -1,8 +1,5 @@
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -11,23 +8,7 @@ internal sealed class ListEndpoints(
     IChannelAdministration channels, IClusterAdministration cluster, StreamingOptions options, IStreamAdministration? jetStream = null,
     StreamHistory? history = null)
 {
-    /// <summary>Maps <c>GET /bayou/summary</c>, <c>GET /bayou/streams</c> and <c>GET /bayou/consumers</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints)
-    {
-        AdministrationResponder.MapPage(endpoints, "/bayou/summary", SummarizeAsync);
-        AdministrationResponder.MapPage(endpoints, "/bayou/streams", ListStreamsAsync);
-        AdministrationResponder.MapPage(endpoints, "/bayou/consumers", ListConsumersAsync);
-    }
-
-    /// <summary>Whether streams and consumers are asked for, and not the channels and subscriptions of NATS Streaming.</summary>
-    private static bool IsForJetStream(IQueryCollection query) => query["protocol"].ToString() switch
-    {
-        "" or "jetstream" => true,
-        "stan" => false,
-        var other => throw new MonitoringQueryException($"There is no protocol \"{other}\". Allowed are: jetstream, stan"),
-    };
-
-    private async Task<SummaryReport> SummarizeAsync(IQueryCollection query)
+    public async Task<SummaryReport> SummarizeAsync(SummaryQuery query)
     {
         var all = (await channels.CountAsync()).Channels.Where(channel => query.Shows(ChannelKey.Parse(channel.Channel).Account)).ToList();
         var readers = all.SelectMany(static channel => channel.Readers).ToList();
@@ -48,9 +29,9 @@ internal sealed class ListEndpoints(
         };
     }
 
-    private async Task<StreamsReport> ListStreamsAsync(IQueryCollection query)
+    public async Task<StreamsReport> ListStreamsAsync(StreamsQuery query)
     {
-        var (isStream, census) = (IsForJetStream(query), await channels.CountAsync());
+        var (isStream, census) = (query.Protocol == ListedProtocol.Jetstream, await channels.CountAsync());
         var page = StreamOverview.Order.Select(
             from channel in census.Channels
             where channel.IsStream == isStream && query.Shows(ChannelKey.Parse(channel.Channel).Account)
@@ -67,12 +48,12 @@ internal sealed class ListEndpoints(
         };
     }
 
-    private async Task<ConsumersReport> ListConsumersAsync(IQueryCollection query)
+    public async Task<ConsumersReport> ListConsumersAsync(ConsumersQuery query)
     {
-        var (isConsumer, stream, census) = (IsForJetStream(query), query["stream"].ToString(), await channels.CountAsync());
+        var (isConsumer, stream, census) = (query.Protocol == ListedProtocol.Jetstream, query.Stream, await channels.CountAsync());
         var page = ConsumerOverview.Order.Select(
             from channel in census.Channels
-            where stream.Length == 0 || stream == channel.Stream || stream == channel.Channel
+            where stream is null || stream == channel.Stream || stream == channel.Channel
             where query.Shows(ChannelKey.Parse(channel.Channel).Account)
             from reader in channel.Readers
             where reader.IsConsumer == isConsumer
@@ -88,4 +69,67 @@ internal sealed class ListEndpoints(
             Unanswered = census.Unanswered,
         };
     }
+}
+
+public sealed record SummaryQuery : IAccountQuery, IAccountRequest
+{
+    public string? Account { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Account = account.Name };
+}
+
+public sealed record StreamsQuery : ListQuery<StreamColumn>, IAccountQuery, IAccountRequest
+{
+    public string? Account { get; init; }
+
+    /// <summary>With stan, the channels and subscriptions of NATS Streaming.</summary>
+    public ListedProtocol Protocol { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Account = account.Name };
+}
+
+public sealed record ConsumersQuery : ListQuery<ConsumerColumn>, IAccountQuery, IAccountRequest
+{
+    public string? Account { get; init; }
+
+    /// <inheritdoc cref="StreamsQuery.Protocol"/>
+    public ListedProtocol Protocol { get; init; }
+
+    /// <summary>Only those of this stream.</summary>
+    public string? Stream { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Account = account.Name, Stream = account.Qualify(Stream) };
+}
+
+public enum ListedProtocol
+{
+    Jetstream,
+    Stan,
+}
+
+public enum StreamColumn
+{
+    Name,
+    Subjects,
+    Messages,
+    Bytes,
+    Rate,
+    Replicas,
+    Leader,
+    Consumers,
+    Stalled,
+    MaxLag,
+    Pending,
+}
+
+public enum ConsumerColumn
+{
+    Stream,
+    Name,
+    Filters,
+    Members,
+    State,
+    LastSent,
+    Lag,
+    Pending,
 }

@@ -1,13 +1,12 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Runs the endpoints of this server for its own NATS clients, and for those of gateways.</summary>
-internal sealed partial class LocalPages(IServiceProvider services, TimeProvider time, ILogger<ClientRequests> logger) : IPages, IPageService
+/// <summary>Runs the operations of this server for its own NATS clients, and for those of gateways.</summary>
+internal sealed partial class LocalPages(AdministrationResponder responder, TimeProvider time, ILogger<ClientRequests> logger) : IPages, IPageService
 {
     /// <summary>Shorter than a gateway waits for a grain.</summary>
     private static readonly TimeSpan LongestCall = TimeSpan.FromSeconds(5);
@@ -15,27 +14,9 @@ internal sealed partial class LocalPages(IServiceProvider services, TimeProvider
     /// <summary>The answers that wait for their gateways, which limit their number. The call that works on one has taken it out.</summary>
     private readonly ConcurrentDictionary<Guid, Relayed> _waiting = new();
 
-    private Lazy<Dictionary<string, RouteEndpoint>> _endpoints = new([]);
-
-    /// <summary>The name by which clients ask for the endpoint with this path.</summary>
-    public static string NameOf(string path) => path["/bayou/".Length..].Replace('/', '.');
-
-    /// <summary>Takes the endpoints that <see cref="AdministrationEndpoints"/> has mapped.</summary>
-    public void Use(IEndpointRouteBuilder routes) => _endpoints = new(() => routes.DataSources.SelectMany(static source => source.Endpoints)
-        .OfType<RouteEndpoint>().Where(static endpoint => endpoint.Metadata.GetMetadata<EndpointContent>() is not null)
-        .ToDictionary(static endpoint => NameOf(endpoint.RoutePattern.RawText!), StringComparer.Ordinal));
-
-    public EndpointKind? KindOf(string page) => _endpoints.Value.GetValueOrDefault(page)?.Metadata.GetRequiredMetadata<EndpointContent>().Kind;
-
-    public async IAsyncEnumerable<AnswerPart> AnswerAsync(ClientRequest request)
+    public async IAsyncEnumerable<AnswerPart> AnswerAsync(AdmittedRequest request)
     {
-        if (!_endpoints.Value.TryGetValue(request.Page, out var endpoint))
-        {
-            yield return ClientAnswer.Unknown;
-            yield break;
-        }
-
-        await using var answer = new ClientAnswer(endpoint, request, services);
+        await using var answer = new ClientAnswer(responder.AnswerAsync(request));
         AnswerPart part;
         do
         {
@@ -45,7 +26,7 @@ internal sealed partial class LocalPages(IServiceProvider services, TimeProvider
             }
             catch (Exception exception)
             {
-                LogFailed(exception, endpoint.RoutePattern.RawText!);
+                LogFailed(exception, request.Operation.Path);
                 part = ClientAnswer.Failure(StatusCodes.Status500InternalServerError, "The request failed. The server's log says why.");
             }
 
@@ -56,13 +37,18 @@ internal sealed partial class LocalPages(IServiceProvider services, TimeProvider
 
     public async Task<AnswerPart?> ReadAsync(Guid answer, ClientRequest? request)
     {
-        if (!_waiting.TryRemove(answer, out var relayed) && request is null)
+        if (_waiting.TryRemove(answer, out var relayed))
+        {
+            await relayed.Deadline!.DisposeAsync();
+        }
+        else if (request is null)
         {
             return ClientAnswer.BrokenOff;
         }
-
-        relayed ??= new Relayed(AnswerAsync(request!).GetAsyncEnumerator());
-        await (relayed.Deadline?.DisposeAsync() ?? ValueTask.CompletedTask);
+        else
+        {
+            relayed = new Relayed(AnswerRelayedAsync(request).GetAsyncEnumerator());
+        }
 
         // Pages may be slow, and would take turns on the scheduler of the grain that calls.
         relayed.Reading ??= Task.Run(() => relayed.Parts.MoveNextAsync().AsTask());
@@ -83,6 +69,24 @@ internal sealed partial class LocalPages(IServiceProvider services, TimeProvider
         relayed.Deadline = time.CreateTimer(_ => Expire(answer), state: null, ClientAnswer.LongestPause + LongestCall, Timeout.InfiniteTimeSpan);
         _waiting[answer] = relayed;
         return part;
+    }
+
+    /// <summary>The gateway has checked the user's rights. It may be of another version, so the operation or its request may be unknown here.</summary>
+    private IAsyncEnumerable<AnswerPart> AnswerRelayedAsync(ClientRequest relayed)
+    {
+        if (Operations.Find(relayed.Page) is not { } operation)
+        {
+            return new[] { ClientAnswer.Unknown }.ToAsyncEnumerable();
+        }
+
+        try
+        {
+            return AnswerAsync(new AdmittedRequest(operation, RequestText.Read(operation, relayed.Text), () => relayed.Caller, relayed.IsAdministrator));
+        }
+        catch (RequestRefusedException refusal)
+        {
+            return new[] { ClientAnswer.Whole(refusal.Answer) }.ToAsyncEnumerable();
+        }
     }
 
     private void Expire(Guid answer)
@@ -107,7 +111,11 @@ internal sealed partial class LocalPages(IServiceProvider services, TimeProvider
 
         public async Task EndAsync()
         {
-            await (Reading ?? Task.CompletedTask);
+            if (Reading is not null)
+            {
+                await Reading;
+            }
+
             await parts.DisposeAsync();
         }
     }

@@ -1,48 +1,37 @@
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages with the messages of a stream or channel. Payloads are never logged.</summary>
-internal sealed class MessageEndpoints(IMessageAdministration administration, IChannelAdministration channels, JetStreamCalls jetStream)
+internal sealed class MessageEndpoints(IMessageAdministration administration)
 {
-    /// <summary>Maps <c>GET /bayou/messages</c>, <c>GET /bayou/messages/payload</c> and <c>POST /bayou/messages/resend</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public async Task<MessagesReport> ReadAsync(MessagesQuery query)
     {
-        responder.MapContents<MessagesReport>(endpoints, "/bayou/messages", ReadAsync);
-        responder.MapContents<Stream>(endpoints, "/bayou/messages/payload", ReadPayloadAsync);
-        responder.MapAction<ResendRequest>(endpoints, "/bayou/messages/resend", new MessageResend(administration, channels, jetStream).ExecuteAsync);
-    }
-
-    private async Task<IResult> ReadAsync(IQueryCollection query)
-    {
-        var channel = await ChannelOfAsync(query);
-        var selection = new MessageSelection
+        var channel = await FindChannelAsync(query.Stream, query.Channel);
+        if (query.Subject is { } subject && !ChannelPattern.IsValid(subject))
         {
-            From = SequenceOf(query, "from"),
-            Before = SequenceOf(query, "before"),
-            Since = TimeOf(query, "since"),
-            Until = TimeOf(query, "until"),
-            Subjects = query["subject"].ToString() is not { Length: > 0 } subject ? []
-                : ChannelPattern.IsValid(subject) ? [subject]
-                : throw new MonitoringQueryException($"\"{subject}\" is neither a subject nor a pattern such as orders.*.new or orders.>"),
-            Text = query["text"].ToString() is { Length: > 0 } text ? text : null,
-            Limit = query.GetContentsLimit(),
-            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
-        };
-        if (await administration.ReadAsync(channel, selection) is not { } page)
-        {
-            return AdministrationResponder.NotFound($"There is no {new ChannelName(channel).Described}.");
+            throw AdminRefusedException.Invalid($"\"{subject}\" is neither a subject nor a pattern such as orders.*.new or orders.>");
         }
 
+        var selection = new MessageSelection
+        {
+            From = query.From,
+            Before = query.Before,
+            Since = query.Since,
+            Until = query.Until,
+            Subjects = query.Subject is null ? [] : [query.Subject],
+            Text = query.Text,
+            Limit = query.Limit,
+            MaxPayloadBytes = ContentsQuery.MaxShownBytes,
+        };
+        var page = await administration.ReadAsync(channel, selection)
+            ?? throw AdminRefusedException.NotFound($"There is no {new ChannelName(channel).Described}.");
         return new MessagesReport
         {
             Channel = channel,
-            Stream = query["stream"].ToString() is { Length: > 0 } stream ? stream : null,
+            Stream = query.Stream,
             FirstSeq = page.FirstSequence,
             LastSeq = page.LastSequence,
             Count = page.Messages.Count,
@@ -51,27 +40,57 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, IC
         };
     }
 
-    private async Task<IResult> ReadPayloadAsync(IQueryCollection query)
+    public async Task<Download> ReadPayloadAsync(PayloadQuery query)
     {
-        var channel = await ChannelOfAsync(query);
-        var sequence = SequenceOf(query, "sequence") ?? throw new MonitoringQueryException("The request lacks sequence");
+        var (channel, sequence) = (await FindChannelAsync(query.Stream, query.Channel), query.Sequence);
         var page = await administration.ReadAsync(channel, new MessageSelection { From = sequence, Before = sequence + 1, Limit = 1 });
         return page is { Messages: [{ Payload: { } payload }] }
-            ? Results.Bytes(payload, "application/octet-stream", $"message-{sequence}")
-            : AdministrationResponder.NotFound($"The {new ChannelName(channel).Described} has no message {sequence}, or none that can be read.");
+            ? Download.Of(payload, $"message-{sequence}")
+            : throw AdminRefusedException.NotFound($"The {new ChannelName(channel).Described} has no message {sequence}, or none that can be read.");
     }
 
-    private async Task<string> ChannelOfAsync(IQueryCollection query) => query["stream"].ToString() is { Length: > 0 } stream
-        ? await administration.FindChannelAsync(stream) ?? throw new AdminRefusedException(AdminOutcome.NotFound, $"There is no stream {stream}.")
-        : query.Require("channel");
+    /// <summary>If a request names both, the stream counts, since a user's permissions were checked for that.</summary>
+    private async Task<string> FindChannelAsync(string? stream, string? channel) => stream is not null
+        ? await administration.FindChannelAsync(stream) ?? throw AdminRefusedException.NotFound($"There is no stream {stream}.")
+        : channel ?? throw AdminRefusedException.Invalid("The request lacks channel");
+}
 
-    private static ulong? SequenceOf(IQueryCollection query, string name) => string.IsNullOrEmpty(query[name]) ? null : query.GetUlong(name);
+public sealed record MessagesQuery : ContentsQuery, IAccountRequest
+{
+    public string? Channel { get; init; }
 
-    private static DateTimeOffset? TimeOf(IQueryCollection query, string name)
-    {
-        string? text = query[name];
-        return string.IsNullOrEmpty(text) ? null
-            : AdministrationQuery.TryReadTime(text, out var time) ? time
-            : throw new MonitoringQueryException($"\"{text}\" is no time such as 2026-01-31T14:00Z");
-    }
+    /// <summary>Instead of a channel.</summary>
+    public string? Stream { get; init; }
+
+    /// <summary>The first ones from this sequence on.</summary>
+    public ulong? From { get; init; }
+
+    /// <summary>The last ones below this sequence.</summary>
+    public ulong? Before { get; init; }
+
+    /// <summary>The first ones that were stored at this time or later.</summary>
+    public DateTimeOffset? Since { get; init; }
+
+    /// <summary>The last ones that were stored before this time.</summary>
+    public DateTimeOffset? Until { get; init; }
+
+    /// <summary>Only those of a subject or pattern.</summary>
+    public string? Subject { get; init; }
+
+    /// <summary>Only those whose payload or headers contain this, in any case.</summary>
+    public string? Text { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Channel = account.Qualify(Channel), Stream = account.Qualify(Stream) };
+}
+
+public sealed record PayloadQuery : IAccountRequest
+{
+    public string? Channel { get; init; }
+
+    /// <inheritdoc cref="MessagesQuery.Stream"/>
+    public string? Stream { get; init; }
+
+    public required ulong Sequence { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Channel = account.Qualify(Channel), Stream = account.Qualify(Stream) };
 }

@@ -181,19 +181,17 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
 }
 
 /// <summary>The body of <c>/bayou/messages/resend</c>, which names a stream or a channel.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record ResendRequest : IActionRequest
+public sealed record ResendRequest : ActionBody, IAccountRequest
 {
     public string? Channel { get; init; }
 
-    [Required]
     [Length(1, MessageResend.MaxCount)]
-    public IReadOnlyList<ulong>? Sequences { get; init; }
+    public required IReadOnlyList<ulong> Sequences { get; init; }
 
     /// <summary>Another subject or, for the messages of a channel, another channel.</summary>
     public string? To { get; init; }
 
     public string? Stream { get; init; }
 
-    public bool DryRun { get; init; }
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Channel = account.Qualify(Channel), Stream = account.Qualify(Stream) };
 }

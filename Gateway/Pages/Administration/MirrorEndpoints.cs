@@ -1,27 +1,19 @@
-using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The page and the action for channels that mirror those of another server.</summary>
 internal sealed class MirrorEndpoints(ILiveMigrationAdministration administration)
 {
-    /// <summary>Maps <c>GET /bayou/mirror</c> and <c>POST /bayou/mirror/finish</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public Task<AdminResult> FinishAsync(FinishMirrorRequest request) => request switch
     {
-        AdministrationResponder.MapPage(endpoints, "/bayou/mirror", _ => ReadAsync());
-        responder.MapAction<FinishMirrorRequest>(endpoints, "/bayou/mirror/finish", request => request switch
-        {
-            { Stream: not null, Channel: not null } =>
-                Task.FromResult(new AdminResult { Outcome = AdminOutcome.Incomplete, Message = "Name a stream or a channel, not both." }),
-            { Stream: { } stream } => administration.FinishStreamAsync(stream, request.Force, request.DryRun),
-            _ => administration.FinishAsync(request.Channel, request.Force, request.DryRun),
-        });
-    }
+        { Stream: not null, Channel: not null } => throw AdminRefusedException.Invalid("Name a stream or a channel, not both."),
+        { Stream: { } stream } => administration.FinishStreamAsync(stream, request.Force, request.DryRun),
+        _ => administration.FinishAsync(request.Channel, request.Force, request.DryRun),
+    };
 
-    private async Task<MirrorReport> ReadAsync()
+    public async Task<MirrorReport> ReadAsync()
     {
         var mirror = await administration.DescribeAsync();
         return new MirrorReport
@@ -34,8 +26,7 @@ internal sealed class MirrorEndpoints(ILiveMigrationAdministration administratio
 }
 
 /// <summary>The body of <c>/bayou/mirror/finish</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record FinishMirrorRequest : IActionRequest
+public sealed record FinishMirrorRequest : ActionBody
 {
     /// <summary>The channel whose mirroring ends; without this and a stream, all mirrored channels and streams.</summary>
     public string? Channel { get; init; }
@@ -45,8 +36,6 @@ internal sealed record FinishMirrorRequest : IActionRequest
 
     /// <summary>Finish even if the mirror lacks something, or that cannot be checked.</summary>
     public bool Force { get; init; }
-
-    public bool DryRun { get; init; }
 }
 
 /// <summary>The content of <c>/bayou/mirror</c>.</summary>

@@ -1,19 +1,14 @@
-using System.ComponentModel.DataAnnotations;
 using System.Globalization;
-using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The body of <c>/bayou/channels/move_durable</c>. Client or queue group are needed where several durables have the name.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record MoveDurableRequest : IActionRequest
+public sealed record MoveDurableRequest : ActionBody
 {
-    [Required]
-    public string? Channel { get; init; }
+    public required string Channel { get; init; }
 
-    [Required]
-    public string? DurableName { get; init; }
+    public required string DurableName { get; init; }
 
     /// <summary>The client that owns the durable; not for a queue group.</summary>
     public string? ClientId { get; init; }
@@ -22,18 +17,15 @@ internal sealed record MoveDurableRequest : IActionRequest
     public string? QueueGroup { get; init; }
 
     /// <summary>Where the durable continues: <c>first</c>, <c>newest</c>, a sequence or a time.</summary>
-    [Required]
-    public string? To { get; init; }
-
-    public bool DryRun { get; init; }
+    public required string To { get; init; }
 
     /// <summary>Parses <see cref="To"/>; null if it is invalid.</summary>
-    public DurablePosition? ReadPosition() => To switch
+    internal DurablePosition? ReadPosition() => To switch
     {
         "first" => new DurablePosition { Sequence = 0 },
         "newest" => new DurablePosition { IsNewest = true },
         _ when ulong.TryParse(To, NumberStyles.None, CultureInfo.InvariantCulture, out var sequence) => new DurablePosition { Sequence = sequence },
-        _ when AdministrationQuery.TryReadTime(To ?? "", out var time) => new DurablePosition { Time = time },
+        _ when RequestText.TryReadTime(To, out var time) => new DurablePosition { Time = time },
         _ => null,
     };
 }

@@ -2,8 +2,6 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -12,24 +10,17 @@ internal sealed class RegionEndpoints(SuperClusterMesh? mesh = null, IStreamAdmi
 {
     private const int MaxSubjects = 4;
 
-    private static readonly ListOrder<StreamHome> Order = new(
+    private static readonly ListOrder<StreamHome, HomeColumn> Order = new(
         static row => row.Subjects.Prepend(row.Home).Prepend(row.Name),
-        ("name", static row => row.Name),
-        ("home", static row => row.Home),
-        ("state", static row => (row.Conflict is not null, !row.InReach, row.MovingTo is not null)));
+        (HomeColumn.Name, static row => row.Name),
+        (HomeColumn.Home, static row => row.Home),
+        (HomeColumn.State, static row => (row.Conflict is not null, !row.InReach, row.MovingTo is not null)));
 
-    /// <summary>Maps <c>GET /bayou/regions</c> and <c>GET /bayou/homes</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints)
-    {
-        AdministrationResponder.MapPage(endpoints, "/bayou/regions", _ => Task.FromResult(ListRegions()));
-        AdministrationResponder.MapPage(endpoints, "/bayou/homes", query => Task.FromResult(ListHomes(query)));
-    }
-
-    private RegionsReport ListRegions()
+    public Task<RegionsReport> ListRegionsAsync()
     {
         var homes = jetStream?.ListHomes() ?? [];
         var counts = homes.CountBy(static stream => stream.Home, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
-        return new RegionsReport
+        return Task.FromResult(new RegionsReport
         {
             Name = mesh?.Name,
             Streams = mesh is null ? 0 : counts.GetValueOrDefault(mesh.Name),
@@ -52,21 +43,33 @@ internal sealed class RegionEndpoints(SuperClusterMesh? mesh = null, IStreamAdmi
                     Streams = cluster.Terms is { SharesJetStream: false } ? null : counts.GetValueOrDefault(cluster.Name),
                 }),
             ],
-        };
+        });
     }
 
-    private HomesReport ListHomes(IQueryCollection query)
+    public Task<HomesReport> ListHomesAsync(HomesQuery query)
     {
         var page = Order.Select((jetStream?.ListHomes() ?? []).Where(stream => query.Shows(ChannelKey.Parse(stream.Name).Account)), query);
-        return new HomesReport
+        return Task.FromResult(new HomesReport
         {
             Offset = page.Offset,
             Limit = page.Limit,
             Count = page.Rows.Count,
             Total = page.Total,
             Homes = [.. page.Rows.Select(static row => row with { Subjects = [.. row.Subjects.Take(MaxSubjects)] })],
-        };
+        });
     }
+}
+
+public sealed record HomesQuery : ListQuery<HomeColumn>, IAccountQuery
+{
+    public string? Account { get; init; }
+}
+
+public enum HomeColumn
+{
+    Name,
+    Home,
+    State,
 }
 
 /// <summary>The content of <c>/bayou/regions</c>.</summary>

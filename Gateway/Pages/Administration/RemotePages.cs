@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
@@ -9,33 +8,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Has a server run the pages and actions for the clients of a gateway, which has no endpoints of its own.</summary>
+/// <summary>Has a server run the operations for the clients of a gateway, which has no store of its own.</summary>
 internal sealed partial class RemotePages(
     IGrainFactory grains, StanGateway gateway, ServerIdentity identity, TimeProvider time, ILogger<ClientRequests> logger) : IPages
 {
-    private static readonly Lazy<Dictionary<string, EndpointKind>> Kinds = new(ReadKinds);
-
-    /// <summary>The kinds of the endpoints, from their description, which is printed from the code.</summary>
-    public static Dictionary<string, EndpointKind> ReadKinds()
+    public async IAsyncEnumerable<AnswerPart> AnswerAsync(AdmittedRequest request)
     {
-        using var description = AdministrationEndpoints.OpenApi();
-        using var document = JsonDocument.Parse(description);
-        return document.RootElement.GetProperty("paths").EnumerateObject().ToDictionary(
-            static path => LocalPages.NameOf(path.Name),
-            static path => path.Value.TryGetProperty("post", out var post)
-                ? post.TryGetProperty("requestBody", out _) ? EndpointKind.Action : EndpointKind.File
-                : path.Value.GetProperty("get").TryGetProperty("security", out _) ? EndpointKind.Contents : EndpointKind.Page,
-            StringComparer.Ordinal);
-    }
-
-    public EndpointKind? KindOf(string page) => Kinds.Value.TryGetValue(page, out var kind) ? kind : null;
-
-    public async IAsyncEnumerable<AnswerPart> AnswerAsync(ClientRequest request)
-    {
-        var id = new StrongBox<Guid>(Chance.NewGuid());
-        for (var first = request; ; first = null)
+        var (id, operation) = (new StrongBox<Guid>(Chance.NewGuid()), request.Operation);
+        var relayed = new ClientRequest(operation.Subject, request.Caller(), request.IsAdministrator, RequestText.Write(request.Request));
+        for (var first = relayed; ; first = null)
         {
-            if (await ReadAsync(id, first) is { } part)
+            if (await ReadAsync(id, operation.Kind, first) is { } part)
             {
                 yield return part;
                 if (part.IsLast)
@@ -46,7 +29,7 @@ internal sealed partial class RemotePages(
         }
     }
 
-    private async Task<AnswerPart?> ReadAsync(StrongBox<Guid> id, ClientRequest? first)
+    private async Task<AnswerPart?> ReadAsync(StrongBox<Guid> id, OperationKind kind, ClientRequest? first)
     {
         if (!gateway.HasServed)
         {
@@ -57,7 +40,7 @@ internal sealed partial class RemotePages(
         {
             // An action may be done although its answer is lost, so only reading begins again. It takes a new id, or it would go on with the second part.
             var grain = grains.GetGrain<IPageGrain>(identity.Id);
-            return first is not null && KindOf(first.Page) != EndpointKind.Action
+            return first is not null && kind != OperationKind.Action
                 ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id.Value = Chance.NewGuid(), first))
                 : await grain.ReadAsync(id.Value, first);
         }

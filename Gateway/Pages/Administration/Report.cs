@@ -1,14 +1,10 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Settings;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The envelope of every page under <c>/bayou</c>: which server answered, and when.</summary>
-internal abstract record Report : IResult
+internal abstract record Report
 {
     /// <summary>The server that answers.</summary>
     [JsonPropertyOrder(-2)]
@@ -17,18 +13,6 @@ internal abstract record Report : IResult
     [JsonPropertyOrder(-2)]
     [DataType(DataType.DateTime)]
     public string Now { get; init; } = "";
-
-    /// <summary>Fills in the envelope, and answers with the report.</summary>
-    public Task ExecuteAsync(HttpContext httpContext)
-    {
-        var services = httpContext.RequestServices;
-        object report = this with
-        {
-            ServerId = services.GetRequiredService<ServerIdentity>().Id,
-            Now = GoFormat.Time(services.GetRequiredService<TimeProvider>().GetUtcNow()),
-        };
-        return AdministrationResponder.Answer(StatusCodes.Status200OK, report).ExecuteAsync(httpContext);
-    }
 }
 
 /// <summary>The envelope of a page that shows a part of a list.</summary>

@@ -1,41 +1,24 @@
-using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The page of one stream, and the actions on streams.</summary>
 internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdministration messages, StreamHistory? history = null)
 {
-    /// <summary>Maps <c>GET /bayou/stream</c>, and <c>POST /bayou/streams/create</c>, <c>update</c>, <c>purge</c> and <c>delete</c>.</summary>
-    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    public async Task<StreamReport> ReadAsync(StreamQuery query)
     {
-        AdministrationResponder.MapPage(endpoints, "/bayou/stream", ReadAsync);
-        MapAction<StreamConfigRequest>("create", CreateAsync);
-        MapAction<StreamConfigRequest>("update", UpdateAsync);
-        MapAction<PurgeStreamRequest>("purge", PurgeAsync);
-        MapAction<StreamRequest>("delete", DeleteAsync);
-
-        void MapAction<T>(string name, Func<string, T, Task<AdminResult>> act)
-            where T : StreamRequest => responder.MapAction<T>(endpoints, $"/bayou/streams/{name}", request =>
-                request.Stream is { } stream ? act(stream, request) : AdministrationResponder.Missing("stream"));
-    }
-
-    private async Task<StreamReport> ReadAsync(IQueryCollection query)
-    {
-        var name = query.Require("stream");
+        var name = query.Stream;
         var info = await jetStream.RequestAsync("STREAM.INFO", name);
         var samples = history is not null && await messages.FindChannelAsync(name) is { } channel ? history.Of(channel) : ([], []);
         return new StreamReport { Stream = name, Info = info, Rates = samples.Rates, Lags = samples.Lags };
     }
 
-    private async Task<AdminResult> CreateAsync(string name, StreamConfigRequest request)
+    public async Task<AdminResult> CreateAsync(StreamConfigRequest request)
     {
+        var name = request.Stream;
         var config = ConfigChanges.Apply(new JsonObject { ["name"] = ChannelKey.Parse(name).Name }, request.Config);
         if (!request.DryRun)
         {
@@ -46,17 +29,19 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
         return ConfigChanges.Done($"Stream {name} is created{subjects}.");
     }
 
-    private async Task<AdminResult> UpdateAsync(string name, StreamConfigRequest request) => await ConfigChanges.UpdateAsync(
-        $"Stream {name}", await jetStream.RequestAsync("STREAM.INFO", name), request.Config, request.DryRun,
-        config => jetStream.RequestAsync("STREAM.UPDATE", name, body: config));
+    public async Task<AdminResult> UpdateAsync(StreamConfigRequest request) => await ConfigChanges.UpdateAsync(
+        $"Stream {request.Stream}", await jetStream.RequestAsync("STREAM.INFO", request.Stream), request.Config, request.DryRun,
+        config => jetStream.RequestAsync("STREAM.UPDATE", request.Stream, body: config));
 
-    private async Task<AdminResult> PurgeAsync(string name, PurgeStreamRequest request)
+    public async Task<AdminResult> PurgeAsync(PurgeStreamRequest request)
     {
         // JetStream reads an empty subject as no filter, and would remove everything.
         if (request.Subject is { } subject && string.IsNullOrWhiteSpace(subject))
         {
             throw new AdminRefusedException(AdminOutcome.Incomplete, "The subject is empty. To remove the messages of all subjects, leave it out.");
         }
+
+        var name = request.Stream;
 
         // JetStream reads a bound of 0 as none, and would remove everything.
         var held = request.Before is 0 or 1 ? 0 : (long)(await jetStream.RequestAsync("STREAM.INFO", name))["state"]!["messages"]!;
@@ -68,8 +53,9 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
             : ConfigChanges.Done($"Stream {name} loses {(isBound ? "up to " : "")}{ConfigChanges.Count(count, "message")}. Its consumers stay.");
     }
 
-    private async Task<AdminResult> DeleteAsync(string name, StreamRequest request)
+    public async Task<AdminResult> DeleteAsync(StreamRequest request)
     {
+        var name = request.Stream;
         var state = await ReadStateAsync(name);
         if (!request.DryRun)
         {
@@ -107,6 +93,14 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
     }
 }
 
+public sealed record StreamQuery : IAccountRequest
+{
+    /// <summary>ACCOUNT/NAME in an account.</summary>
+    public required string Stream { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
+}
+
 /// <summary>The content of <c>/bayou/stream</c>.</summary>
 internal sealed record StreamReport : Report
 {
@@ -123,26 +117,22 @@ internal sealed record StreamReport : Report
 }
 
 /// <summary>The body of <c>/bayou/streams/delete</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal record StreamRequest : IActionRequest
+public record StreamRequest : ActionBody, IAccountRequest
 {
-    [Required]
-    public string? Stream { get; init; }
+    public required string Stream { get; init; }
 
-    public bool DryRun { get; init; }
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
 }
 
 /// <summary>The body of <c>/bayou/streams/create</c> and <c>update</c>.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record StreamConfigRequest : StreamRequest
+public sealed record StreamConfigRequest : StreamRequest
 {
     /// <summary>The fields of JetStream's configuration to set; the others keep their values.</summary>
     public JsonObject? Config { get; init; }
 }
 
 /// <summary>The body of <c>/bayou/streams/purge</c>; without a bound all messages are removed.</summary>
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record PurgeStreamRequest : StreamRequest
+public sealed record PurgeStreamRequest : StreamRequest
 {
     public string? Subject { get; init; }
 

@@ -7,19 +7,19 @@ internal sealed record StreamOverview
 {
     private const int MaxSubjects = 4;
 
-    public static ListOrder<StreamOverview> Order { get; } = new(
+    public static ListOrder<StreamOverview, StreamColumn> Order { get; } = new(
         static row => row.Subjects.Prepend(row.Name),
-        ("name", static row => row.Name),
-        ("subjects", static row => row.Subjects is [var first, ..] ? first : null),
-        ("messages", static row => row.Messages),
-        ("bytes", static row => row.Bytes),
-        ("rate", static row => row.Rate),
-        ("replicas", static row => row.Replicas),
-        ("leader", static row => row.Leader),
-        ("consumers", static row => row.Consumers),
-        ("stalled", static row => row.Stalled),
-        ("max_lag", static row => row.MaxLag),
-        ("pending", static row => row.Pending));
+        (StreamColumn.Name, static row => row.Name),
+        (StreamColumn.Subjects, static row => row.Subjects is [var first, ..] ? first : null),
+        (StreamColumn.Messages, static row => row.Messages),
+        (StreamColumn.Bytes, static row => row.Bytes),
+        (StreamColumn.Rate, static row => row.Rate),
+        (StreamColumn.Replicas, static row => row.Replicas),
+        (StreamColumn.Leader, static row => row.Leader),
+        (StreamColumn.Consumers, static row => row.Consumers),
+        (StreamColumn.Stalled, static row => row.Stalled),
+        (StreamColumn.MaxLag, static row => row.MaxLag),
+        (StreamColumn.Pending, static row => row.Pending));
 
     public required string Name { get; init; }
 
@@ -79,16 +79,16 @@ internal sealed record StreamOverview
 /// <summary>A consumer or subscription as <c>/bayou/consumers</c> shows it.</summary>
 internal sealed record ConsumerOverview
 {
-    public static ListOrder<ConsumerOverview> Order { get; } = new(
+    public static ListOrder<ConsumerOverview, ConsumerColumn> Order { get; } = new(
         static row => [row.Stream, row.Name, row.QueueGroup, row.ClientId, .. row.Filters],
-        ("stream", static row => $"{row.Stream} {row.Name}"),
-        ("name", static row => row.Name),
-        ("filters", static row => row.Filters is [var first, ..] ? first : null),
-        ("members", static row => row.Members),
-        ("state", static row => (row.State, row.Lag + row.Pending)),
-        ("last_sent", static row => row.LastSent),
-        ("lag", static row => row.Lag),
-        ("pending", static row => row.Pending));
+        (ConsumerColumn.Stream, static row => $"{row.Stream} {row.Name}"),
+        (ConsumerColumn.Name, static row => row.Name),
+        (ConsumerColumn.Filters, static row => row.Filters is [var first, ..] ? first : null),
+        (ConsumerColumn.Members, static row => row.Members),
+        (ConsumerColumn.State, static row => (row.State, row.Lag + row.Pending)),
+        (ConsumerColumn.LastSent, static row => row.LastSent),
+        (ConsumerColumn.Lag, static row => row.Lag),
+        (ConsumerColumn.Pending, static row => row.Pending));
 
     /// <summary>The stream or channel.</summary>
     public required string Stream { get; init; }

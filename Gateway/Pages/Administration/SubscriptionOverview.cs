@@ -1,6 +1,4 @@
-using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Messages;
-using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -70,7 +68,7 @@ internal sealed record SubscriptionOverview
 }
 
 /// <summary>The state of a subscription.</summary>
-internal enum SubscriptionHealth
+public enum SubscriptionHealth
 {
     /// <summary>At least one receiver can take more messages.</summary>
     Active,
@@ -97,23 +95,4 @@ internal sealed record SubscriptionsReport : PagedReport
 
     /// <summary>Nodes that did not answer in time; the channels that they lead are shown as the answering node knows them.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
-}
-
-/// <summary>Selects the subscriptions that <c>/bayou/subscriptions</c> shows.</summary>
-internal static class SubscriptionFilter
-{
-    private static readonly IReadOnlyDictionary<string, SubscriptionHealth> States = Enum.GetValues<SubscriptionHealth>()
-        .ToDictionary(static state => state.ToString().ToLowerInvariant());
-
-    /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
-    public static Func<SubscriptionOverview, bool> Parse(IQueryCollection query)
-    {
-        string? client = query["client"];
-        var isOfOneState = query.TryGetState(States, out var wanted);
-        var isDurable = query.GetBool("durable");
-        return subscription =>
-            (!isOfOneState || subscription.State == wanted)
-            && (string.IsNullOrEmpty(client) || subscription.Members.Any(member => member.ClientId == client))
-            && (!isDurable || subscription.DurableName is not null);
-    }
 }

@@ -1,8 +1,11 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Bayou.Hosting.Configuration.CommandLine;
+using Bayou.Silo;
 using Bayou.Silo.Administration;
 using Bayou.Silo.Commands;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Silo;
@@ -95,6 +98,24 @@ public sealed class AdminCommandTests
     [InlineData("cluster status --server http://127.0.0.1:1")]
     [InlineData("pub orders x --server nats://127.0.0.1:1")]
     public async Task ServerThatDoesNotAnswer_EndsWith3(string line) => Assert.Equal(AdminExitCode.Unavailable, (await RunAsync(line)).ExitCode);
+
+    [Theory]
+    [InlineData("http", "No answer within 600 seconds.\n")]
+    [InlineData("nats", "No answer within 600 seconds. If it is a nats-server")]
+    public async Task ServerThatStaysSilent_IsReportedWithTheTimeWaited(string scheme, string expected)
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, port: 0);
+        silent.Start();
+        using var output = new StringWriter { NewLine = "\n" };
+        var (time, server) = (new FakeTimeProvider(), $"{scheme}://{silent.LocalEndpoint}");
+        var running = AdminCommand.RunAsync(
+            ["stream", "list", "--server", server, "--timeout", "600"], output, output, CommandEnvironment.OfProcess() with { Time = time });
+        using var accepted = await silent.AcceptSocketAsync(TestContext.Current.CancellationToken);
+
+        time.Advance(TimeSpan.FromSeconds(600));
+        Assert.Equal(AdminExitCode.Unavailable, await running);
+        Assert.Contains(expected, output.ToString(), StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task ServerWithoutMonitoringPort_IsToldHowToHaveOne() =>

@@ -1,8 +1,10 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
@@ -28,6 +30,8 @@ internal sealed class AdministrationPort
 
     public FakeBackupAdministration Backups { get; init; } = new();
 
+    public IStreamAdministration? JetStream { get; init; }
+
     public Partition? Partition { get; init; }
 
     /// <summary>Paths of the endpoints, with the methods of each.</summary>
@@ -36,18 +40,6 @@ internal sealed class AdministrationPort
         using var services = Services();
         return [.. Map(services).Select(static endpoint =>
             (endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods, endpoint.RoutePattern.RawText!))];
-    }
-
-    /// <summary>The pages and actions, with the types that they take or give.</summary>
-    public IEnumerable<(string Method, string Path, EndpointContent Content)> Contents()
-    {
-        using var services = Services();
-        return
-        [
-            .. from endpoint in Map(services)
-               from content in endpoint.Metadata.OfType<EndpointContent>()
-               select (endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods[0], endpoint.RoutePattern.RawText!, content),
-        ];
     }
 
     public async Task<(int Status, JsonElement Content)> SendAsync(
@@ -75,6 +67,14 @@ internal sealed class AdministrationPort
         return (context.Response.StatusCode, JsonElement.Parse(output.ToArray()));
     }
 
+    /// <summary>The server has the account EAST beside its built-in ones.</summary>
+    private static AccountTable Accounts()
+    {
+        var accounts = new AccountTable(new SubjectRouter(), TimeProvider.System);
+        accounts.Apply(new GatewayOptions { Accounts = [new AccountOptions { Name = "EAST" }] });
+        return accounts;
+    }
+
     private static IEnumerable<RouteEndpoint> Map(ServiceProvider services)
     {
         var routes = new Routes(services);
@@ -82,11 +82,13 @@ internal sealed class AdministrationPort
         return routes.DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>();
     }
 
-    private ServiceProvider Services()
+    public ServiceProvider Services()
     {
         var services = new ServiceCollection()
             .AddRouting()
             .AddLogging()
+            .AddAdministration()
+            .AddSingleton(Accounts())
             .AddSingleton<IClusterAdministration>(Cluster)
             .AddSingleton<IChannelAdministration>(Channels)
             .AddSingleton<IClientAdministration>(new FakeClientAdministration())
@@ -99,6 +101,11 @@ internal sealed class AdministrationPort
             .AddSingleton(new StreamingOptions())
             .AddSingleton(TimeProvider.System)
             .AddSingleton<CurrentSettings>(new ReloadableSettings(new GatewayOptions(), TimeProvider.System));
+        if (JetStream is not null)
+        {
+            services.AddSingleton(JetStream);
+        }
+
         return (Partition is null ? services : services.AddSingleton(Partition)).BuildServiceProvider();
     }
 

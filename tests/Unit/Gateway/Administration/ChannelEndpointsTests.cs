@@ -90,6 +90,8 @@ public sealed class ChannelEndpointsTests
 
     [Theory]
     [InlineData("create", """{"channel": "orders"}""", "create orders")]
+    [InlineData("create", """{"channel": "EAST/orders"}""", "create EAST/orders")]
+    [InlineData("create", """{"channel": "$G/orders"}""", "create orders")]
     [InlineData("create", """{"channel": "orders", "dry_run": true}""", "create orders (dry run)")]
     [InlineData("publish", """{"channel": "orders", "text": "é"}""", "publish c3a9 to orders")]
     [InlineData("publish", """{"channel": "orders", "text": ""}""", "publish  to orders")]
@@ -123,6 +125,9 @@ public sealed class ChannelEndpointsTests
     [InlineData("create", "{}", "channel")]
     [InlineData("create", """{"channel": "a..b"}""", "tokens separated by dots")]
     [InlineData("create", """{"channel": "a.*"}""", "tokens separated by dots")]
+    [InlineData("create", """{"channel": "EAST/a.*"}""", "tokens separated by dots")]
+    [InlineData("create", """{"channel": "EAST/"}""", "tokens separated by dots")]
+    [InlineData("create", """{"channel": null}""", "channel")]
     [InlineData("create", """{"channel": ""}""", "tokens separated by dots")]
     [InlineData("publish", """{"text": "x"}""", "channel")]
     [InlineData("publish", """{"channel": "orders"}""", "text")]
@@ -178,6 +183,27 @@ public sealed class ChannelEndpointsTests
         Assert.Equal((409, "orders.>"), (status, answer.GetProperty("allowed")[0].GetString()));
         await port.SendAsync("POST", "/bayou/channels/create", body: """{"channel": "orders.new"}""");
         Assert.Equal("create orders.new", Assert.Single(port.Channels.Asked));
+    }
+
+    [Fact]
+    public async Task Partition_GoesByTheNameWithinTheAccount()
+    {
+        var port = new AdministrationPort { Partition = new Partition(["orders.>"], Guid.Empty) };
+        Assert.Equal(409, (await port.SendAsync("POST", "/bayou/channels/create", body: """{"channel": "EAST/invoices"}""")).Status);
+        Assert.Equal(200, (await port.SendAsync("POST", "/bayou/channels/create", body: """{"channel": "EAST/orders.new"}""")).Status);
+    }
+
+    /// <summary>No client could ever use such a channel.</summary>
+    [Theory]
+    [InlineData("WEST/orders", 404)]
+    [InlineData("/orders", 404)]
+    [InlineData("$SYS/orders", 409)]
+    public async Task ChannelOfAnAccountWithoutChannels_IsNotCreated(string channel, int expected)
+    {
+        var port = new AdministrationPort();
+        var (status, _) = await port.SendAsync("POST", "/bayou/channels/create", body: $$"""{"channel": "{{channel}}"}""");
+        Assert.Equal(expected, status);
+        Assert.Empty(port.Channels.Asked);
     }
 
     private static Task<(int Status, JsonElement Content)> GetAsync(string path, string query) =>

@@ -10,6 +10,9 @@ internal sealed class FakeBackupAdministration : IBackupAdministration
     /// <summary>Exception to throw instead.</summary>
     public Exception? Failure { get; init; }
 
+    /// <summary>Text to wait for, and to write instead.</summary>
+    public Task<string>? Content { get; init; }
+
     public async Task WriteAsync(string pattern, Stream target, CancellationToken cancellation)
     {
         if (Failure is not null)
@@ -17,7 +20,7 @@ internal sealed class FakeBackupAdministration : IBackupAdministration
             throw Failure;
         }
 
-        await target.WriteAsync(Encoding.UTF8.GetBytes($"\"{pattern}\""), cancellation);
+        await target.WriteAsync(Encoding.UTF8.GetBytes(Content is not null ? await Content : $"\"{pattern}\""), cancellation);
     }
 
     public Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt) => throw new NotSupportedException("No test reports a backup here.");

@@ -2,7 +2,6 @@ using System.ComponentModel.DataAnnotations;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Xml.Linq;
 using Bayou.Gateway.Pages.Administration;
@@ -13,7 +12,7 @@ namespace Bayou.Unit.Gateway.Administration;
 /// <summary>Makes the schemas of <c>openapi.json</c> from the types as the server serializes them. Their documentation comments are the descriptions.</summary>
 internal sealed class OpenApiSchemas
 {
-    private static readonly JsonSerializerOptions Json = new(AdministrationResponder.Json) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
+    private static readonly JsonSerializerOptions Json = RequestText.Json;
 
     private static readonly ILookup<string, XElement> Comments = new[] { typeof(Report).Assembly, typeof(AdminResult).Assembly }
         .SelectMany(static assembly => XDocument.Load(Path.ChangeExtension(assembly.Location, ".xml")).Descendants("member"))
@@ -43,6 +42,21 @@ internal sealed class OpenApiSchemas
         },
     };
 
+    /// <summary>Describes a property of a query.</summary>
+    public JsonObject Parameter(PropertyInfo property)
+    {
+        var parameter = new JsonObject { ["name"] = RequestText.NameOf(property), ["in"] = "query" };
+        if (RequestText.IsRequired(property))
+        {
+            parameter["required"] = true;
+        }
+
+        WithText(parameter, CommentOf(property))["schema"] = property.GetCustomAttribute<RangeAttribute>() is { Minimum: int least, Maximum: int most }
+            ? new JsonObject { ["type"] = "integer", ["minimum"] = least, ["maximum"] = most }
+            : Of(property.PropertyType);
+        return parameter;
+    }
+
     private JsonObject Refer(JsonTypeInfo record)
     {
         // Generated clients have the released name of this schema.
@@ -57,14 +71,13 @@ internal sealed class OpenApiSchemas
 
     private JsonObject Describe(JsonTypeInfo record)
     {
-        // An answer has every property that cannot be null. A request needs those that are marked: all of its properties can be null, so that the server can
-        // name the missing one.
-        var isRequest = record.Type.IsAssignableTo(typeof(IActionRequest));
+        // An answer has every property that cannot be null.
+        var isRequest = record.Type.IsAssignableTo(typeof(ActionBody));
         var properties = record.Properties.Select(static json => (Json: json, Member: (PropertyInfo)json.AttributeProvider!)).ToList();
-        var required = properties.Where(property => isRequest ? property.Member.IsDefined(typeof(RequiredAttribute)) : !property.Json.IsGetNullable);
+        var required = properties.Where(property => isRequest ? RequestText.IsRequired(property.Member) : !property.Json.IsGetNullable);
         var schema = WithText(new() { ["type"] = "object" }, CommentOf($"T:{record.Type.FullName}"));
         schema["required"] = new JsonArray([.. required.Select(static property => (JsonNode)property.Json.Name)]);
-        if (record.UnmappedMemberHandling == JsonUnmappedMemberHandling.Disallow)
+        if (isRequest)
         {
             schema["additionalProperties"] = false;
         }
@@ -86,10 +99,13 @@ internal sealed class OpenApiSchemas
             (schema["minItems"], schema["maxItems"]) = (length.MinimumLength, length.MaximumLength);
         }
 
-        var comments = property.DeclaringType!.GetInterfaces().Prepend(property.DeclaringType)
-            .Select(owner => CommentOf($"P:{owner.FullName}.{property.Name}"));
-        return WithText(schema, comments.FirstOrDefault(static comment => comment is not null));
+        return WithText(schema, CommentOf(property));
     }
+
+    /// <summary>The property's own comment, or that of the interface which it implements.</summary>
+    private static string? CommentOf(PropertyInfo property) => property.DeclaringType!.GetInterfaces().Except([typeof(IAccountRequest)])
+        .Prepend(property.DeclaringType).Select(owner => CommentOf($"P:{owner.Namespace}.{owner.Name}.{property.Name}"))
+        .FirstOrDefault(static comment => comment is not null);
 
     private static JsonObject WithText(JsonObject schema, string? text)
     {

@@ -32,7 +32,7 @@ public sealed class OpenApiTests
         var schemas = (await ReadAsync()).GetProperty("components").GetProperty("schemas").EnumerateObject().ToList();
         Assert.NotEmpty(schemas);
         Assert.All(schemas, schema => Assert.Equal(
-            AdministrationResponder.PropertiesOf(types[schema.Name]).Order(StringComparer.Ordinal),
+            RequestText.PropertiesOf(types[schema.Name]).Select(RequestText.NameOf).Order(StringComparer.Ordinal),
             schema.Value.GetProperty("properties").EnumerateObject().Select(static property => property.Name).Order(StringComparer.Ordinal)));
     }
 

@@ -8,11 +8,25 @@ using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;
 
-/// <summary>Prints <c>openapi.json</c> from the endpoints and their types. The server only embeds the file, so its start has nothing to work out.</summary>
+/// <summary>Prints <c>openapi.json</c> and the list in the manual from the table of operations. The server only embeds the file.</summary>
 public sealed class PrintedOpenApiTests
 {
     /// <summary>Deeper values stay on one line, so that a property or a parameter is one line of a diff.</summary>
     private const int IndentedLevels = 5;
+
+    private const string Introduction = "On the monitoring port of every server; any server of a cluster will do. New properties may come, those that are here "
+        + "stay. Actions that publish nothing may be repeated: what is done already is left as it is.";
+
+    private static readonly Dictionary<int, (string Name, string Text)> Errors = new()
+    {
+        [400] = ("Invalid", "The request makes no sense."),
+        [401] = ("Unauthorized", "The credentials are missing or wrong."),
+        [403] = ("Forbidden", "The caller's address or origin is not admitted."),
+        [404] = ("NotFound", "There is no such thing."),
+        [409] = ("Conflict", "Not possible as things stand; nothing was changed."),
+        [415] = ("NotJson", "The body is not JSON."),
+        [503] = ("Unavailable", "No server answered in time; what is done is left as it is when asked again."),
+    };
 
     private static readonly JsonSerializerOptions OneLine = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -21,91 +35,87 @@ public sealed class PrintedOpenApiTests
     [Fact]
     public void Description_IsWhatTheCodeSays()
     {
-        var endpoints = new AdministrationPort().Contents().OrderBy(static endpoint => endpoint.Path, StringComparer.Ordinal).ToList();
-        Assert.Equal(endpoints.Select(static endpoint => endpoint.Path), OpenApiTexts.Endpoints.Keys.Order(StringComparer.Ordinal));
         var document = new JsonObject
         {
             ["openapi"] = "3.1.0",
-            ["info"] = new JsonObject { ["title"] = "Bayou administration", ["version"] = "1", ["description"] = OpenApiTexts.Introduction },
-            ["paths"] = ObjectOf(endpoints.Select(endpoint => (endpoint.Path, new JsonObject
-            {
-                [endpoint.Method.ToLowerInvariant()] = Operation(endpoint.Content, OpenApiTexts.Endpoints[endpoint.Path]),
-            }))),
+            ["info"] = new JsonObject { ["title"] = "Bayou administration", ["version"] = "1", ["description"] = Introduction },
+            ["paths"] = ObjectOf(Operations.All.OrderBy(static operation => operation.Path, StringComparer.Ordinal)
+                .Select(operation => (operation.Path, new JsonObject { [operation.IsPosted ? "post" : "get"] = Describe(operation) }))),
             ["components"] = new JsonObject
             {
                 ["securitySchemes"] = JsonNode.Parse("""{"basic": {"type": "http", "scheme": "basic"}, "bearer": {"type": "http", "scheme": "bearer"}}"""),
-                ["responses"] = ObjectOf(OpenApiTexts.Errors.Values.Select(error => (error.Name, Response(error.Text, typeof(ActionReport))))),
+                ["responses"] = ObjectOf(Errors.Values.Select(error => (error.Name, Response(error.Text, typeof(ActionReport))))),
                 ["schemas"] = new JsonObject(_schemas.Named),
             },
         };
         PrintedText.CheckFile("Gateway/Pages/Administration/openapi.json", Print(document, level: 0) + "\n");
     }
 
-    private JsonObject Operation(EndpointContent content, EndpointText text)
+    /// <summary>Each right is in the manual, so a change of one shows as a change of that page.</summary>
+    [Fact]
+    public void Manual_ListsEachOperationWithItsRights() => PrintedText.Check("docs/reference/http.md", "operations", string.Concat(
+        Operations.All.Select(static operation =>
+                $"| `{(operation.IsPosted ? "POST" : "GET")} {operation.Path}` | {operation.Text.Summary} | {CallersOf(operation.Kind)} "
+                    + $"| {CallersOf(operation.Users)} |\n")
+            .Prepend("| request | purpose | monitoring port | client port |\n|---|---|---|---|\n")));
+
+    private static string CallersOf(OperationKind kind) => kind switch
     {
+        OperationKind.Page => "everybody",
+        OperationKind.Contents => "viewer",
+        _ => "administrator",
+    };
+
+    private static string CallersOf(UserRight? users) => users switch
+    {
+        null => "administrator",
+        { Requests.Count: 0 } => "unrestricted user",
+        _ => string.Join(", ", users.Requests.Select(static request => $"`{request}`")),
+    };
+
+    private JsonObject Describe(Operation row)
+    {
+        var (text, answer) = (row.Text, row.Handler.AnswerType);
         var operation = new JsonObject { ["summary"] = text.Summary };
-        if (((content.Kind == EndpointKind.Contents ? "For those who may act. " : "") + text.Remark).Trim() is { Length: > 0 } remark)
+        if (((row.Kind == OperationKind.Contents ? "For those who may act. " : "") + text.Remark).Trim() is { Length: > 0 } remark)
         {
             operation["description"] = remark;
         }
 
-        if (content.Kind != EndpointKind.Page)
+        if (row.Kind != OperationKind.Page)
         {
             operation["security"] = JsonNode.Parse("""[{}, {"basic": []}, {"bearer": []}]""");
         }
 
-        if (content.Kind == EndpointKind.Action)
+        if (row.Kind == OperationKind.Action)
         {
-            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = Content(content.Type) };
+            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = Content(row.RequestType) };
         }
         else
         {
-            operation["parameters"] = new JsonArray([.. text.Parameters.Select(Parameter)]);
+            operation["parameters"] = new JsonArray([.. RequestText.PropertiesOf(row.RequestType).Select(_schemas.Parameter)]);
         }
 
-        var success = content.Kind == EndpointKind.Action
+        var success = row.Kind == OperationKind.Action
             ? Response("Decided, or as asked already.", typeof(ActionReport))
-            : Response(content.Type == typeof(Stream) ? "The content, byte by byte." : "As of now.", content.Type);
-        var errors = ErrorsOf(content.Kind).Union(text.MayRefuse ? [404, 409] : []).Order().Select(static code =>
-            (code.ToString(CultureInfo.InvariantCulture), new JsonObject { ["$ref"] = $"#/components/responses/{OpenApiTexts.Errors[code].Name}" }));
+            : Response(answer == typeof(Download) ? "The content, byte by byte." : "As of now.", answer);
+        var errors = ErrorsOf(row.Kind).Union(text.MayRefuse ? [404, 409] : []).Order().Select(static code =>
+            (code.ToString(CultureInfo.InvariantCulture), new JsonObject { ["$ref"] = $"#/components/responses/{Errors[code].Name}" }));
         operation["responses"] = ObjectOf(errors.Prepend(("200", success)));
         return operation;
     }
 
-    private static int[] ErrorsOf(EndpointKind kind) => kind switch
+    private static int[] ErrorsOf(OperationKind kind) => kind switch
     {
-        EndpointKind.Page => [400, 503],
-        EndpointKind.File => [400, 401, 403, 503],
-        EndpointKind.Contents => [400, 401, 403, 404, 503],
-        _ => [.. OpenApiTexts.Errors.Keys],
+        OperationKind.Page => [400, 503],
+        OperationKind.File => [400, 401, 403, 503],
+        OperationKind.Contents => [400, 401, 403, 404, 503],
+        _ => [.. Errors.Keys],
     };
-
-    private JsonObject Parameter(QueryParameter parameter)
-    {
-        var schema = parameter switch
-        {
-            { Values: { } values } => new JsonObject { ["type"] = "string", ["enum"] = JsonSerializer.SerializeToNode(values.Split(' ')) },
-            { Maximum: { } maximum } => new JsonObject { ["type"] = "integer", ["minimum"] = 1, ["maximum"] = maximum },
-            _ => _schemas.Of(parameter.Type ?? typeof(string)),
-        };
-        var described = new JsonObject { ["name"] = parameter.Name, ["in"] = "query" };
-        if (parameter.IsRequired)
-        {
-            described["required"] = true;
-        }
-
-        if (parameter.Text is not null)
-        {
-            described["description"] = parameter.Text;
-        }
-
-        described["schema"] = schema;
-        return described;
-    }
 
     private JsonObject Response(string text, Type type) => new() { ["description"] = text, ["content"] = Content(type) };
 
-    private JsonObject Content(Type type) => type == typeof(Stream)
+    private JsonObject Content(Type type) => type == typeof(Download)
         ? new() { ["application/octet-stream"] = new JsonObject() }
         : new() { ["application/json"] = new JsonObject { ["schema"] = _schemas.Of(type) } };
 

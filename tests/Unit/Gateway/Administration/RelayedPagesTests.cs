@@ -1,9 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -14,32 +11,38 @@ namespace Bayou.Unit.Gateway.Administration;
 /// <summary>Pages that a server runs for a gateway.</summary>
 public sealed class RelayedPagesTests : IAsyncDisposable
 {
-    private static readonly ClientRequest Request = new("slow.page", "A client", IsAdministrator: true, "?");
+    private static readonly ClientRequest Request = new("backup", "A client", IsAdministrator: true, "?");
 
     private readonly FakeTimeProvider _time = new();
     private readonly TaskCompletionSource<string> _text = new();
     private readonly Guid _id = Guid.NewGuid();
-    private readonly WebApplication _app;
+    private readonly ServiceProvider _services;
     private readonly LocalPages _pages;
 
     public RelayedPagesTests()
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore();
-        builder.Services.AddRoutingCore();
-        _app = builder.Build();
-        _app.MapGet("/bayou/slow/page", async context => await context.Response.WriteAsync(await _text.Task, context.RequestAborted))
-            .WithMetadata(new EndpointContent(EndpointKind.Page, typeof(string)));
-        _pages = new LocalPages(_app.Services, _time, NullLogger<ClientRequests>.Instance);
-        _pages.Use(_app);
+        _services = new AdministrationPort { Backups = new() { Content = _text.Task } }.Services();
+        _pages = new LocalPages(_services.GetRequiredService<AdministrationResponder>(), _time, NullLogger<ClientRequests>.Instance);
     }
 
-    public ValueTask DisposeAsync() => _app.DisposeAsync();
+    public ValueTask DisposeAsync() => _services.DisposeAsync();
 
-    /// <summary>The rights of a user depend on the kind.</summary>
+    /// <summary>A released gateway passes an administrator's text on unread, and a newer one may know more operations.</summary>
+    [Theory]
+    [InlineData("groups", "?state=&offset=0", 200)]
+    [InlineData("groups", "?state=sad", 400)]
+    [InlineData("channels.purge", """{"channel": "orders", "later": true}""", 400)]
+    [InlineData("channels.later", "{}", 404)]
+    public async Task RequestOfAnotherVersion_IsAnswered(string page, string text, int status) =>
+        Assert.Equal(status, (await _pages.ReadAsync(_id, Request with { Page = page, Text = text }))!.Status);
+
     [Fact]
-    public void Gateway_KnowsTheKindOfEachEndpoint() => Assert.Equal(
-        new AdministrationPort().Contents().ToDictionary(static one => LocalPages.NameOf(one.Path), static one => one.Content.Kind), RemotePages.ReadKinds());
+    public async Task DownloadThatFails_IsBrokenOff()
+    {
+        _text.SetException(new IOException("No leader."));
+        var part = (await _pages.ReadAsync(_id, Request))!;
+        Assert.Equal((503, true), (part.Status, part.IsLast));
+    }
 
     [Fact]
     public async Task SlowPage_OutlastsACall()

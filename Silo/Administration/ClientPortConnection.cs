@@ -7,11 +7,11 @@ using NATS.Client.Core;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Carries requests for pages and actions over a NATS connection instead of HTTP; see <see cref="ClientRequests"/>.</summary>
-internal sealed class ClientPortHandler : HttpMessageHandler
+/// <summary>Carries requests for operations over a NATS connection; see <see cref="ClientRequests"/>.</summary>
+internal sealed class ClientPortConnection : IAdminConnection
 {
     /// <summary>The advice for an address that may be that of a nats-server.</summary>
-    public const string BehindNats = "If it is a nats-server with Bayou behind it, ask the monitoring port of Bayou: -s http://host:8222.";
+    private const string BehindNats = "If it is a nats-server with Bayou behind it, ask the monitoring port of Bayou: -s http://host:8222.";
 
     /// <summary>Longer than any wait of the callers, who cancel their requests themselves.</summary>
     private static readonly NatsSubOpts Patient = new() { Timeout = TimeSpan.FromDays(1), ThrowIfNoResponders = true };
@@ -20,7 +20,7 @@ internal sealed class ClientPortHandler : HttpMessageHandler
     private readonly TaskCompletionSource<string> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _closed = new();
 
-    public ClientPortHandler(NatsOpts options)
+    public ClientPortConnection(NatsOpts options)
     {
         _nats = new NatsConnection(options);
         _nats.ServerError += (_, refused) =>
@@ -30,15 +30,16 @@ internal sealed class ClientPortHandler : HttpMessageHandler
         };
     }
 
-    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    public string Address => _nats.Opts.Url;
+
+    /// <summary>A nats-server with JetStream takes these requests, and answers none.</summary>
+    public string AdviceOnSilence => BehindNats;
+
+    public async Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation)
     {
-        var page = request.RequestUri!.AbsolutePath["/bayou/".Length..].Replace('/', '.');
-        var payload = request.Content is null
-            ? Encoding.UTF8.GetBytes(request.RequestUri.Query)
-            : await request.Content.ReadAsByteArrayAsync(cancellationToken);
         try
         {
-            await _nats.ConnectAsync().AsTask().WaitAsync(cancellationToken);
+            await _nats.ConnectAsync().AsTask().WaitAsync(cancellation);
         }
         catch (NatsException exception)
         {
@@ -47,24 +48,19 @@ internal sealed class ClientPortHandler : HttpMessageHandler
                 : new HttpRequestException(HttpRequestError.ConnectionError, exception.GetBaseException().Message);
         }
 
-        var first = await AskAsync(page, payload, cancellationToken);
+        var first = await AskAsync(operation.Subject, Encoding.UTF8.GetBytes(request), cancellation);
         var body = new Pipe();
         _ = CopyAsync(first, body.Writer, _closed.Token);
-        return new HttpResponseMessage(StatusOf(first)) { Content = new StreamContent(body.Reader.AsStream()) };
+        return (StatusOf(first), body.Reader.AsStream());
     }
 
-    protected override void Dispose(bool disposing)
+    public void Dispose()
     {
-        if (disposing && !_closed.IsCancellationRequested)
-        {
-            _closed.Cancel();
-            _closed.Dispose();
+        _closed.Cancel();
+        _closed.Dispose();
 
-            // The base class knows no other way to dispose, and the command has nothing left to send.
-            _ = _nats.DisposeAsync().AsTask();
-        }
-
-        base.Dispose(disposing);
+        // The command has nothing left to send, so it need not wait for the connection to close.
+        _ = _nats.DisposeAsync().AsTask();
     }
 
     private static HttpStatusCode StatusOf(NatsMsg<byte[]> part) =>

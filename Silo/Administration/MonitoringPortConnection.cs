@@ -1,0 +1,42 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using Bayou.Gateway.Pages.Administration;
+
+namespace Bayou.Silo.Administration;
+
+/// <summary>Carries requests for operations over HTTP.</summary>
+internal sealed class MonitoringPortConnection : IAdminConnection
+{
+    private readonly HttpClient _http;
+
+    /// <param name="server">The server's address, with <c>user:password@</c> or <c>token@</c> before the host if it requires a login.</param>
+    /// <param name="handler">Has the network.</param>
+    public MonitoringPortConnection(Uri server, HttpMessageHandler handler)
+    {
+        // The client's own timeout would go by the system's clock.
+        _http = new HttpClient(handler) { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = Timeout.InfiniteTimeSpan };
+        if (server.UserInfo.Length > 0)
+        {
+            var login = Uri.UnescapeDataString(server.UserInfo);
+            _http.DefaultRequestHeaders.Authorization = login.Contains(':', StringComparison.Ordinal)
+                ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)))
+                : new AuthenticationHeaderValue("Bearer", login);
+        }
+    }
+
+    public string Address => _http.BaseAddress!.ToString();
+
+    public string? AdviceOnSilence => null;
+
+    public async Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation)
+    {
+        using var message = operation.Kind == OperationKind.Action
+            ? new HttpRequestMessage(HttpMethod.Post, operation.Path) { Content = new StringContent(request, Encoding.UTF8, "application/json") }
+            : new HttpRequestMessage(operation.IsPosted ? HttpMethod.Post : HttpMethod.Get, operation.Path + request);
+        var response = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancellation);
+        return (response.StatusCode, await response.Content.ReadAsStreamAsync(cancellation));
+    }
+
+    public void Dispose() => _http.Dispose();
+}
