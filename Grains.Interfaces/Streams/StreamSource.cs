@@ -142,6 +142,9 @@ public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [
     /// <summary>From an external origin: it has new messages under sequences that were copied. They follow <see cref="Last"/>.</summary>
     [Id(6)] public bool IsReplaced { get; init; }
 
+    /// <summary>Whether the origin may remove what is reported as stored; false from an older server.</summary>
+    [Id(7)] public bool RemovesCopied { get; init; }
+
     /// <summary>The ids that publishers may repeat, of the excerpt's messages that are gone; null if none were asked for or found.</summary>
     [Id(10)] public GoneId[]? GoneIds { get; init; }
 }

@@ -34,7 +34,11 @@ internal static class StreamExcerpts
             }
         }
 
-        return new StreamExcerpt([.. messages], after, channel.CountAfter(after)) { IsOfWorkQueue = channel.Stream?.Retention == StreamRetention.WorkQueue };
+        return new StreamExcerpt([.. messages], after, channel.CountAfter(after))
+        {
+            IsOfWorkQueue = channel.Stream?.Retention == StreamRetention.WorkQueue,
+            RemovesCopied = channel.Stream?.Retention is StreamRetention.WorkQueue or StreamRetention.Interest,
+        };
     }
 
     /// <summary>Adds the ids of the messages that are gone by now, and ends the excerpt where a page of them ends.</summary>

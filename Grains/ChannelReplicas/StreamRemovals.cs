@@ -91,11 +91,7 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
 
         if (request.Report is { Stored.Length: > 0 })
         {
-            return channel.RemoveAsync(stream =>
-            {
-                stream.Interest?.OnCopied(request);
-                return stream.Interest?.RemoveDone() ?? 0;
-            });
+            return RemoveCopiedAsync(request);
         }
 
         channel.Replica.Post(new WorkerAction(_ =>
@@ -138,5 +134,17 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
                 RemoveDone();
             }
         }));
+    }
+
+    private async Task RemoveCopiedAsync(ExcerptRequest request)
+    {
+        await channel.RemoveAsync(stream =>
+        {
+            stream.Interest?.OnCopied(request);
+            return stream.Interest?.RemoveDone() ?? 0;
+        });
+
+        // An earlier report may have begun the removal of the same messages.
+        await WhenRemovedAsync();
     }
 }

@@ -34,6 +34,9 @@ internal sealed class CopyStep(ulong last)
 
     public void SetAside(ulong sequence, string reason) => _aside.Add((sequence, reason));
 
+    /// <summary>Leaves a message and all behind it to the next step.</summary>
+    public void EndBefore(ulong sequence) => After = sequence - 1;
+
     /// <summary>Ends the step before a message that must not be passed over.</summary>
     public void HoldAt(ulong sequence, string reason) => (After, Obstacle) = (sequence - 1, $"message {sequence} of the origin cannot be stored: {reason}");
 

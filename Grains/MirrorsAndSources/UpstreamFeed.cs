@@ -87,7 +87,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             {
                 // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
                 await PassAsync(isDirect && origin.Consumer.Length > 0 ? after : 0);
-                var step = await CopyAsync(excerpt);
+                var step = await CopyAsync(excerpt, after, end);
                 reader.ShowObstacle(step.Obstacle);
                 (after, stored) = (step.After, step.StoredUpTo(origin.Consumer.Length > 0 ? ulong.MaxValue : _marks.PassedTo));
                 await Task.Delay(step.IsHeldUp ? FullPause : TimeSpan.Zero, time, end);
@@ -156,10 +156,11 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
     }
 
     /// <summary>Stores an excerpt, and has the log note what it passes over.</summary>
-    private async Task<CopyStep> CopyAsync(StreamExcerpt excerpt)
+    private async Task<CopyStep> CopyAsync(StreamExcerpt excerpt, ulong after, CancellationToken end)
     {
         var step = new CopyStep(excerpt.Last);
         var offered = await SortAsync(excerpt, step);
+        await ReportBeforePassingAsync(excerpt, step, after, end);
         await PassAsync(step.PassedTo);
         if (reader.External is not null && excerpt.Messages.Length > 0)
         {
@@ -169,6 +170,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
 
         step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
         _lastTimestamp = step.LastStored?.Timestamp ?? _lastTimestamp;
+        await ReportBeforePassingAsync(excerpt, step, after, end);
 
         // No stored message shows a position behind the last one.
         await PassAsync(step.PassedTo, step.PassedTo > (step.LastStored?.Sequence ?? 0) ? PositionToLog(step.PassedTo) : null);
@@ -178,6 +180,27 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         }
 
         return step;
+    }
+
+    /// <summary>
+    /// Has the origin remove what was stored before a message that is passed over. Once the log notes that message, the position no longer shows that
+    /// earlier ones were stored, and a crash of the origin would leave them there for ever.
+    /// </summary>
+    private async Task ReportBeforePassingAsync(StreamExcerpt excerpt, CopyStep step, ulong after, CancellationToken end)
+    {
+        if (!excerpt.RemovesCopied || step.PassedTo <= _marks.PassedTo)
+        {
+            return;
+        }
+
+        SequenceRange[] earlier = after > _marks.PassedTo ? [new SequenceRange(_marks.PassedTo + 1, after)] : [];
+        SequenceRange[] stored = [.. earlier, .. step.StoredUpTo(step.PassedTo)];
+        if (stored.Length > 0)
+        {
+            // The position lies before a message, so the origin answers at once.
+            var report = new CopyReport(_marks.Origin, _lastTimestamp, step.PassedTo, stored);
+            await reader.ReadAsync(stored[^1].Last, since: 0, report, isResumed: false, end);
+        }
     }
 
     /// <summary>Converts the messages of an excerpt, and sets aside those that cannot be stored.</summary>
@@ -198,6 +221,13 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
                 {
                     // The ack of a later message would remove this one from the origin.
                     step.HoldAt(message.Sequence, reason);
+                    break;
+                }
+
+                if (excerpt.RemovesCopied && offered.Count > 0)
+                {
+                    // The origin has to hear of the stored messages first.
+                    step.EndBefore(message.Sequence);
                     break;
                 }
 
