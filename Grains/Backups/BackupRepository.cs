@@ -26,7 +26,7 @@ public sealed class BackupRepository(IBackupFolder folder)
     {
         name ??= await ListAsync() is [.., var newest] ? newest : throw new IOException("There is no backup in this place.");
         var path = $"{Generations}/{name}";
-        var bytes = (IsName(name) ? await folder.ReadAsync(path) : null)
+        var bytes = (IsName(name) ? await ReadFileAsync(path) : null)
             ?? throw new IOException($"There is no generation {name}. The newest are: {string.Join(", ", (await ListAsync()).TakeLast(5))}.");
         var length = bytes.Length - SHA256.HashSizeInBytes;
         return length > 0 && SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length))
@@ -38,10 +38,30 @@ public sealed class BackupRepository(IBackupFolder folder)
     /// <param name="source">The cluster.</param>
     /// <param name="pattern">The channels and streams to save.</param>
     /// <param name="keep">Generations that stay, the new one included.</param>
-    /// <param name="warn">Takes a sentence about an older generation that cannot be read.</param>
+    /// <param name="warn">Takes a sentence about an older generation that cannot be read, or a lock that stays.</param>
     public async Task<AddedGeneration> AddAsync(IBackupSource source, string pattern, int keep, Action<string> warn)
     {
-        await using var writing = await folder.LockAsync();
+        var writing = await folder.LockAsync();
+        try
+        {
+            return await AddUnderLockAsync(source, pattern, keep, warn);
+        }
+        finally
+        {
+            try
+            {
+                await writing.DisposeAsync();
+            }
+            catch (IOException exception)
+            {
+                // That must hide neither a saved generation nor the reason why there is none.
+                warn($"The lock stays until it expires. {exception.Message}");
+            }
+        }
+    }
+
+    private async Task<AddedGeneration> AddUnderLockAsync(IBackupSource source, string pattern, int keep, Action<string> warn)
+    {
         var names = await ListAsync();
         var former = names.Length == 0 ? null : await TryOpenAsync(names[^1], warn);
         if (former is not null && former.Content.Pattern != pattern)
@@ -62,8 +82,15 @@ public sealed class BackupRepository(IBackupFolder folder)
         var name = NameAfter(names, DateTimeOffset.FromUnixTimeMilliseconds(generation.Head.TakenAt));
         var bytes = generation.ToByteArray();
         await folder.WriteAsync($"{Generations}/{name}", (byte[])[.. bytes, .. SHA256.HashData(bytes)]);
-        var removed = await PruneAsync([.. names, name], keep, present, warn);
-        return new AddedGeneration(new SavedGeneration(ReadAsync, name, generation), writer.WrittenBytes + bytes.Length, removed);
+        var added = new AddedGeneration(new SavedGeneration(ReadAsync, name, generation), writer.WrittenBytes + bytes.Length, Removed: 0);
+        try
+        {
+            return added with { Removed = await PruneAsync([.. names, name], keep, present, warn) };
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return added with { PruneFailure = exception.Message };
+        }
     }
 
     internal static string PathOf(Piece piece)
@@ -76,10 +103,22 @@ public sealed class BackupRepository(IBackupFolder folder)
 
     private async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
     {
-        var bytes = await folder.ReadAsync(PathOf(piece));
+        var bytes = await ReadFileAsync(PathOf(piece));
         return bytes is not null && piece.Hash.Span.SequenceEqual(SHA256.HashData(bytes))
             ? bytes
             : throw new IOException($"{PathOf(piece)} is {(bytes is null ? "missing" : "damaged")}. It is a part of {channel.Stream}.");
+    }
+
+    private async Task<byte[]?> ReadFileAsync(string path)
+    {
+        try
+        {
+            return await folder.ReadAsync(path);
+        }
+        catch (IOException exception)
+        {
+            throw new BackupNotReadException(exception);
+        }
     }
 
     private static bool IsName(string name) => TimeOf(name) is not null;
@@ -138,4 +177,8 @@ public sealed class BackupRepository(IBackupFolder folder)
 /// <param name="Generation">The new generation.</param>
 /// <param name="WrittenBytes">What was new, and had to be written.</param>
 /// <param name="Removed">Number of the old generations that went.</param>
-public sealed record AddedGeneration(SavedGeneration Generation, long WrittenBytes, int Removed);
+public sealed record AddedGeneration(SavedGeneration Generation, long WrittenBytes, int Removed)
+{
+    /// <summary>Why old generations or their pieces have stayed; null if they went.</summary>
+    public string? PruneFailure { get; init; }
+}

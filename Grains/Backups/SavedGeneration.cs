@@ -92,7 +92,7 @@ public sealed class SavedGeneration
                     order.RequireAll(state);
                 }
             }
-            catch (IOException exception)
+            catch (IOException exception) when (exception is not BackupNotReadException)
             {
                 faults.Add(exception.Message);
             }
@@ -144,7 +144,7 @@ public sealed class SavedGeneration
             order.Take(await _read(channel, piece));
             return new CheckedPiece(order.Runs, Fault: null);
         }
-        catch (IOException exception)
+        catch (IOException exception) when (exception is not BackupNotReadException)
         {
             return new CheckedPiece([], exception.Message);
         }

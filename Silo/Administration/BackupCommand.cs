@@ -101,14 +101,21 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> AddAsync(ParseResult parse, string place, AdminClient client, CancellationToken cancellation)
     {
-        using var folder = BackupPlace.Open(place, console.Files);
+        using var folder = BackupPlace.Open(place, console.Files, cancellation);
         var added = await new BackupRepository(folder).AddAsync(
             new RemoteBackupSource(client, cancellation), parse.GetValue(_channel) ?? ChannelPattern.All, parse.GetValue(_keep), console.Errors.WriteLine);
         var generation = added.Generation;
         await console.Output.WriteLineAsync(
             $"Saved generation {generation.Name}. Streams: {generation.Streams.Count}, bytes: {generation.Bytes}, written: {added.WrittenBytes}, "
             + $"generations removed: {added.Removed}");
-        return await ReportAsync(parse, client, generation.TakenAt, cancellation);
+        var exitCode = await ReportAsync(parse, client, generation.TakenAt, cancellation);
+        if (added.PruneFailure is { } failure)
+        {
+            await console.Errors.WriteLineAsync($"The generation is saved, but old ones were not all removed: {failure}");
+            return AdminExitCode.Refused;
+        }
+
+        return exitCode;
     }
 
     /// <summary>Tells the cluster of a backup of everything, for its metric. The backup is good even if that fails, as it does with an older server.</summary>
@@ -145,7 +152,7 @@ internal sealed class BackupCommand(AdminConsole console)
             return await VerifyFileAsync(place);
         }
 
-        using var folder = BackupPlace.Open(place, console.Files);
+        using var folder = BackupPlace.Open(place, console.Files, CancellationToken.None);
         var repository = new BackupRepository(folder);
         var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
         var table = new TextTable("GENERATION", "STREAMS", "BYTES", "STATE");
@@ -162,7 +169,7 @@ internal sealed class BackupCommand(AdminConsole console)
             catch (IOException exception)
             {
                 faults.Add(exception.Message);
-                table.Add(name, "-", "-", "damaged");
+                table.Add(name, "-", "-", exception is BackupNotReadException ? "not read" : "damaged");
             }
         }
 

@@ -61,7 +61,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
     private async Task<int> RestoreAsync(ParseResult parse, AdminClient client, CancellationToken cancellation)
     {
         var from = parse.GetValue(_from)!;
-        using var folder = BackupPlace.IsRepository(from, console.Files) ? BackupPlace.Open(from, console.Files) : null;
+        using var folder = BackupPlace.IsRepository(from, console.Files) ? BackupPlace.Open(from, console.Files, cancellation) : null;
         await using var file = folder is null && from != "-" ? console.Files.OpenRead(from) : null;
         var chosen = folder is not null ? await _place.SelectAsync(parse, folder)
             : file is { CanSeek: true } ? _place.Select(parse, BackupFile.Open(file, Path.GetFileName(from)))

@@ -14,8 +14,8 @@ internal sealed class BackupPlace
     public static bool IsRepository(string place, IBackupFiles files) =>
         place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) || files.IsFolder(place);
 
-    public static IBackupFolder Open(string place, IBackupFiles files) =>
-        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? BucketFolder.Open(place)
+    public static IBackupFolder Open(string place, IBackupFiles files, CancellationToken cancellation) =>
+        place.StartsWith(BucketFolder.Scheme, StringComparison.Ordinal) ? BucketFolder.Open(place, cancellation)
         : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
         : files.OpenFolder(place);
 

@@ -1,4 +1,3 @@
-using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -13,25 +12,28 @@ internal sealed class BucketFolder : IBackupFolder
 
     private const string LockName = "lock";
 
-    /// <summary>A lock that has not been renewed for this long belongs to a backup that was killed.</summary>
-    private static readonly TimeSpan LockTime = TimeSpan.FromMinutes(5);
+    /// <summary>The library repeats a request until the answer begins, but not a download that breaks off later.</summary>
+    private const int MaxDownloads = 4;
 
     private readonly AmazonS3Client _s3;
     private readonly TimeProvider _time;
+    private readonly CancellationToken _cancellation;
     private readonly string _bucket;
     private readonly string _prefix;
+    private BucketLock? _lock;
 
     /// <param name="url">Such as <c>s3://bucket/folder</c>.</param>
     /// <param name="s3">The client, which ends with this folder.</param>
     /// <param name="time">The clock of the lock.</param>
-    public BucketFolder(string url, AmazonS3Client s3, TimeProvider time)
+    /// <param name="cancellation">Ends transfers at once, so that the lock can be given up before the process ends.</param>
+    public BucketFolder(string url, AmazonS3Client s3, TimeProvider time, CancellationToken cancellation)
     {
         var parts = url[Scheme.Length..].Split('/', 2);
         (_bucket, _prefix) = (parts[0], parts is [_, var path] && path.Trim('/') is { Length: > 0 } folder ? folder + "/" : "");
-        (_s3, _time) = (s3, time);
+        (_s3, _time, _cancellation) = (s3, time, cancellation);
     }
 
-    public static BucketFolder Open(string url)
+    public static BucketFolder Open(string url, CancellationToken cancellation)
     {
         // Other servers than AWS know neither a bucket in the host name nor the checksums that the library would add.
         var address = Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL_S3") ?? Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL");
@@ -45,7 +47,7 @@ internal sealed class BucketFolder : IBackupFolder
                 RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
                 ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
             });
-            return new BucketFolder(url, s3, TimeProvider.System);
+            return new BucketFolder(url, s3, TimeProvider.System, cancellation);
         }
         catch (AmazonClientException exception)
         {
@@ -56,7 +58,8 @@ internal sealed class BucketFolder : IBackupFolder
     public Task<Dictionary<string, long>> ListAsync(string folder) => CallAsync(folder, async () =>
     {
         var files = new Dictionary<string, long>(StringComparer.Ordinal);
-        await foreach (var page in _s3.Paginators.ListObjectsV2(new ListObjectsV2Request { BucketName = _bucket, Prefix = $"{_prefix}{folder}/" }).Responses)
+        var pages = _s3.Paginators.ListObjectsV2(new ListObjectsV2Request { BucketName = _bucket, Prefix = $"{_prefix}{folder}/" }).Responses;
+        await foreach (var page in pages.WithCancellation(_cancellation))
         {
             page.S3Objects?.ForEach(file => files[file.Key[_prefix.Length..]] = file.Size ?? 0);
         }
@@ -66,53 +69,54 @@ internal sealed class BucketFolder : IBackupFolder
 
     public Task<byte[]?> ReadAsync(string name) => CallAsync<byte[]?>(name, async () =>
     {
-        try
+        for (var downloads = 1; ; downloads++)
         {
-            using var answer = await _s3.GetObjectAsync(_bucket, _prefix + name);
-            using var bytes = new MemoryStream();
-            await answer.ResponseStream.CopyToAsync(bytes);
-            return bytes.ToArray();
-        }
-        catch (AmazonS3Exception exception) when (exception.ErrorCode == "NoSuchKey")
-        {
-            return null;
+            try
+            {
+                using var answer = await _s3.GetObjectAsync(_bucket, _prefix + name, _cancellation);
+                using var bytes = new MemoryStream();
+                await answer.ResponseStream.CopyToAsync(bytes, _cancellation);
+                return bytes.ToArray();
+            }
+            catch (AmazonS3Exception exception) when (exception.ErrorCode == "NoSuchKey")
+            {
+                return null;
+            }
+            catch (IOException exception)
+            {
+                if (downloads == MaxDownloads)
+                {
+                    throw new IOException($"{UrlOf(name)}: the download broke off {MaxDownloads} times. {exception.Message}", exception);
+                }
+            }
         }
     });
 
-    public Task WriteAsync(string name, ReadOnlyMemory<byte> bytes) => CallAsync(name, () => PutAsync(name, bytes.ToArray(), isNew: false));
+    public Task WriteAsync(string name, ReadOnlyMemory<byte> bytes) => CallAsync(name, () =>
+    {
+        _lock?.Check();
+        return _s3.PutObjectAsync(
+            new PutObjectRequest { BucketName = _bucket, Key = _prefix + name, InputStream = new MemoryStream(bytes.ToArray()), UseChunkEncoding = false },
+            _cancellation);
+    });
 
-    public Task DeleteAsync(string name) => CallAsync(name, () => _s3.DeleteObjectAsync(_bucket, _prefix + name));
+    public Task DeleteAsync(string name) => CallAsync(name, () =>
+    {
+        _lock?.Check();
+        return _s3.DeleteObjectAsync(_bucket, _prefix + name, _cancellation);
+    });
 
     public Task<IAsyncDisposable> LockAsync() => CallAsync<IAsyncDisposable>(LockName, async () =>
     {
-        try
-        {
-            await PutAsync(LockName, [], isNew: true);
-        }
-        catch (AmazonS3Exception exception) when (exception.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict)
-        {
-            var renewed = (await _s3.GetObjectMetadataAsync(_bucket, _prefix + LockName)).LastModified?.ToUniversalTime();
-            if (_time.GetUtcNow().UtcTicks - renewed?.Ticks < LockTime.Ticks)
-            {
-                throw new IOException($"Another backup is writing here. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.", exception);
-            }
-
-            await PutAsync(LockName, [], isNew: false);
-        }
-
-        return new Lease(this);
+        var taken = new BucketLock(_s3, _bucket, _prefix + LockName, _time);
+        await taken.TakeAsync();
+        _lock = taken;
+        return new Unlocking(this, taken);
     });
 
     public void Dispose() => _s3.Dispose();
 
-    private Task<PutObjectResponse> PutAsync(string name, byte[] bytes, bool isNew) => _s3.PutObjectAsync(new PutObjectRequest
-    {
-        BucketName = _bucket,
-        Key = _prefix + name,
-        InputStream = new MemoryStream(bytes),
-        UseChunkEncoding = false,
-        IfNoneMatch = isNew ? "*" : null,
-    });
+    private string UrlOf(string name) => $"{Scheme}{_bucket}/{_prefix}{name}";
 
     private async Task<T> CallAsync<T>(string name, Func<Task<T>> call)
     {
@@ -120,40 +124,19 @@ internal sealed class BucketFolder : IBackupFolder
         {
             return await call();
         }
-        catch (Exception exception) when (exception is AmazonServiceException or AmazonClientException or HttpRequestException or TimeoutException
-            or ArgumentException)
+        catch (Exception exception) when (BucketLock.IsFailure(exception) && !(exception is OperationCanceledException && _cancellation.IsCancellationRequested))
         {
-            throw new IOException($"{Scheme}{_bucket}/{_prefix}{name}: {exception.Message}", exception);
+            throw new IOException($"{UrlOf(name)}: {exception.Message}", exception);
         }
     }
 
-    /// <summary>Renews the lock while a backup runs, and removes it afterwards.</summary>
-    private sealed class Lease : IAsyncDisposable
+    /// <summary>Gives up the lock, and fails as every call of the folder does.</summary>
+    private sealed class Unlocking(BucketFolder folder, BucketLock taken) : IAsyncDisposable
     {
-        private readonly BucketFolder _folder;
-        private readonly PeriodicTimer _timer;
-        private readonly Task _renewing;
-
-        public Lease(BucketFolder folder)
+        public async ValueTask DisposeAsync() => await folder.CallAsync(LockName, async () =>
         {
-            _folder = folder;
-            _timer = new(LockTime / 5, folder._time);
-            _renewing = RenewAsync();
-        }
-
-        public async ValueTask DisposeAsync()
-        {
-            _timer.Dispose();
-            await _renewing;
-            await _folder.DeleteAsync(LockName);
-        }
-
-        private async Task RenewAsync()
-        {
-            while (await _timer.WaitForNextTickAsync())
-            {
-                await _folder.WriteAsync(LockName, ReadOnlyMemory<byte>.Empty);
-            }
-        }
+            await taken.DisposeAsync();
+            return true;
+        });
     }
 }

@@ -48,7 +48,7 @@ internal static class RestoreCommand
     private static async Task RestoreAsync(ParseResult parsed, BackupPlace place, ServerOptions options, TextWriter output, CommandEnvironment outside)
     {
         var from = parsed.GetValue(FromOption)!;
-        using var folder = BackupPlace.IsRepository(from, outside.Files) ? BackupPlace.Open(from, outside.Files) : null;
+        using var folder = BackupPlace.IsRepository(from, outside.Files) ? BackupPlace.Open(from, outside.Files, CancellationToken.None) : null;
         var generation = folder is null ? null : await place.SelectAsync(parsed, folder);
         await (generation is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(generation));
         await using var source = generation is not null ? outside.ForBlockingReads(GenerationStream.Open(generation, isStateFirst: false))

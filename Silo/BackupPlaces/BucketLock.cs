@@ -1,0 +1,154 @@
+using System.Net;
+using System.Text;
+using Amazon.Runtime;
+using Amazon.S3;
+using Amazon.S3.Model;
+
+namespace Bayou.Silo.BackupPlaces;
+
+/// <summary>
+/// Keeps other backups out of a folder in a bucket, by an object that names its owner and is renewed while the backup runs. Every write of it is
+/// conditional, so of two backups that find the same lock only one gets it.
+/// </summary>
+internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimeProvider time) : IAsyncDisposable
+{
+    private const string OwnerField = "owner";
+
+    /// <summary>The owner of a lock that has been given up, but could not be deleted.</summary>
+    private const string NoOwner = "none";
+
+    private const int MaxTries = 3;
+
+    /// <summary>A lock that has not been renewed for this long belongs to a backup that was killed.</summary>
+    private static readonly TimeSpan LockTime = TimeSpan.FromMinutes(5);
+
+    private readonly string _owner = Guid.NewGuid().ToString("N");
+    private PeriodicTimer? _timer;
+    private Task _renewing = Task.CompletedTask;
+    private long _renewed;
+    private volatile string _trouble = "it was not renewed in time";
+    private volatile bool _isLost;
+
+    /// <summary>Whether an exception of the library stands for a failed request.</summary>
+    public static bool IsFailure(Exception exception) =>
+        exception is AmazonServiceException or AmazonClientException or HttpRequestException or TimeoutException or TaskCanceledException or ArgumentException;
+
+    /// <exception cref="IOException">Another backup has the lock.</exception>
+    public async Task TakeAsync()
+    {
+        _renewed = time.GetTimestamp();
+        for (var tries = 0; !await TryPutAsync(_owner, replaced: null); tries++)
+        {
+            // The library repeats a request whose answer was an error, although the first one may have been stored.
+            var found = await FindAsync();
+            if (OwnerOf(found) == _owner || (found is not null && IsFree(found) && await TryPutAsync(_owner, found)))
+            {
+                break;
+            }
+
+            if (tries == MaxTries || (found is not null && !IsFree(found)))
+            {
+                throw new IOException($"Another backup is writing here. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.");
+            }
+        }
+
+        _timer = new PeriodicTimer(LockTime / 5, time);
+        _renewing = KeepRenewingAsync(_timer);
+    }
+
+    /// <summary>Throws if another backup may have the lock by now, whose pieces this one must not delete.</summary>
+    public void Check()
+    {
+        if (_isLost || time.GetElapsedTime(Volatile.Read(ref _renewed)) >= LockTime)
+        {
+            throw new IOException($"This backup has lost its lock: {_trouble}");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _timer?.Dispose();
+        await _renewing;
+        var found = await FindAsync();
+        if (OwnerOf(found) != _owner)
+        {
+            return;
+        }
+
+        try
+        {
+            await s3.DeleteObjectAsync(bucket, key);
+        }
+        catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.Forbidden)
+        {
+            await TryPutAsync(NoOwner, found);
+        }
+    }
+
+    private static string? OwnerOf(GetObjectMetadataResponse? found) => found?.Metadata[OwnerField];
+
+    private bool IsFree(GetObjectMetadataResponse found) =>
+        OwnerOf(found) == NoOwner || !(time.GetUtcNow().UtcTicks - found.LastModified?.ToUniversalTime().Ticks < LockTime.Ticks);
+
+    private async Task KeepRenewingAsync(PeriodicTimer timer)
+    {
+        while (!_isLost && await timer.WaitForNextTickAsync())
+        {
+            try
+            {
+                var (begun, found) = (time.GetTimestamp(), await FindAsync());
+                if (OwnerOf(found) != _owner)
+                {
+                    (_trouble, _isLost) = ("another backup has taken it, or it was deleted", true);
+                }
+                else if (await TryPutAsync(_owner, found))
+                {
+                    Volatile.Write(ref _renewed, begun);
+                }
+            }
+            catch (Exception exception) when (IsFailure(exception) || exception is IOException)
+            {
+                // The lock outlasts some failed renewals. If they go on, the next write tells of it.
+                _trouble = exception.Message;
+            }
+        }
+    }
+
+    private async Task<GetObjectMetadataResponse?> FindAsync()
+    {
+        try
+        {
+            return await s3.GetObjectMetadataAsync(bucket, key);
+        }
+        catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Writes the lock in place of the one that was found, or as a new one. False if the bucket has something else by now.</summary>
+    private async Task<bool> TryPutAsync(string owner, GetObjectMetadataResponse? replaced)
+    {
+        // The tag that conditions compare is a hash of the content, so each write gets another content.
+        var request = new PutObjectRequest
+        {
+            BucketName = bucket,
+            Key = key,
+            InputStream = new MemoryStream(Encoding.UTF8.GetBytes($"{owner} {Guid.NewGuid():N}\n")),
+            UseChunkEncoding = false,
+            IfNoneMatch = replaced is null ? "*" : null,
+            IfMatch = replaced?.ETag,
+        };
+        request.Metadata[OwnerField] = owner;
+        try
+        {
+            await s3.PutObjectAsync(request);
+            return true;
+        }
+        catch (AmazonS3Exception exception) when (exception.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict
+            || (replaced is not null && exception.StatusCode == HttpStatusCode.NotFound))
+        {
+            return false;
+        }
+    }
+}
