@@ -183,6 +183,9 @@ public sealed record StreamStats
     /// <summary>Null unless they were requested, if the stream knows no ids, and from an older server.</summary>
     [Id(31)] public GoneIdPage? GoneIds { get; init; }
 
+    /// <summary>The last sequence of the backup from which the stream was restored; null if it was not, and from an older server.</summary>
+    [Id(32)] public ulong? RestoredTo { get; init; }
+
     /// <summary>Null unless the stream moves to another cluster, and that cluster has been asked.</summary>
     [Id(40)] public MoveProgress? Move { get; init; }
 }

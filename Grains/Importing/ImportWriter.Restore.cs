@@ -8,6 +8,8 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Streams;
+using Bayou.Records;
 
 namespace Bayou.Grains.Importing;
 
@@ -110,6 +112,11 @@ public sealed partial class ImportWriter
         // A backup leaves a move to another cluster out.
         machine.Apply(new ChannelCommand { SetHold = new SetHold() });
         RemoveReceivers(machine);
+        if (_metadata.Find(group)!.Stream is { } stream)
+        {
+            MarkRestored(machine, stream, group);
+        }
+
         Keep(group, index, machine);
 
         // Placeholders stand in for messages deleted from the middle of a channel, so that the other messages keep their sequences.
@@ -128,6 +135,25 @@ public sealed partial class ImportWriter
                 _store.Import(group, filler, ++index);
             }
         }
+    }
+
+    /// <summary>
+    /// Notes where the backup of a stream ends, and makes the stream ask its origins for their ends before it copies on. A position beyond such an end is then
+    /// put back. Without this, an origin that gets its former group number by chance would be taken for unchanged.
+    /// </summary>
+    private static void MarkRestored(ChannelStateMachine machine, StreamSettings stream, GroupId group)
+    {
+        var remains = new Remains { Sources = { new RestoreMark(group.Value, machine.LastSequence).ToRecords() } };
+        foreach (var origin in (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal))
+        {
+            var key = stream.Mirror is null ? origin.Key : CopyMarks.MirrorKey;
+            if (CopyMarks.Read(machine.Sources, key) is { Origin.Group: > 0 } marks)
+            {
+                remains.Sources.Add((marks with { Origin = marks.Origin with { Group = ulong.MaxValue } }).ToRecords(key));
+            }
+        }
+
+        machine.Apply(new ChannelCommand { Trim = new Trim { Remains = remains } });
     }
 
     private static void RemoveReceivers(ChannelStateMachine machine)

@@ -80,6 +80,7 @@ internal static class StreamInspection
             Leader = group.Leader ?? string.Empty,
             Followers = FollowersOf(group),
             Group = group,
+            RestoredTo = RestoreMark.Read(machine.Sources) is var restored && restored.Group == channel.Group.Value ? restored.Last : null,
             Origins = [.. channel.Feeds],
             Move = channel.Stream?.Move is null ? null : channel.MoveProgress,
         };

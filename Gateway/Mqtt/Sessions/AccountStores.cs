@@ -30,9 +30,10 @@ internal sealed class AccountStores : IInternalSubscriber
     public AccountStores(Account account, MqttStreams streams, StreamServices services)
     {
         (Account, Streams, Time, _backlog, Publishers) = (account, streams, services.Time, services.Backlog, new InternalPublishers(account.Router));
-        Sessions = new SessionStore(new MqttStream(streams.Sessions, Publishers, services), Time);
-        Log = new MessageLog(new MqttStream(streams.Log, Publishers, services));
-        Retained = new RetainedMessages(new MqttStream(streams.Retained, Publishers, services));
+        var (log, retained) = (new MqttStream(streams.Log, Publishers, services), new MqttStream(streams.Retained, Publishers, services));
+        Sessions = new SessionStore(new MqttStream(streams.Sessions, Publishers, services), log, retained, Time, services.Logger);
+        Log = new MessageLog(log);
+        Retained = new RetainedMessages(retained);
     }
 
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>

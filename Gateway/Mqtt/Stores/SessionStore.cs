@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Stores;
 
@@ -16,13 +18,16 @@ internal readonly record struct StoredSession(string Key, ulong Version, Session
 /// The sessions of an account, one message for each. Every write names the version that it replaces, so a server that has lost a session cannot change it.
 /// The stream itself removes a session that has expired. Any thread.
 /// </summary>
-internal sealed class SessionStore(MqttStream stream, TimeProvider time)
+internal sealed partial class SessionStore(MqttStream stream, MqttStream log, MqttStream retained, TimeProvider time, ILogger logger)
 {
     private const string Prefix = "session.";
     private const int PageLength = 1024;
 
     /// <summary>The record of a session that has ended stays for two sweeps. A sweeper that has missed it keeps messages for that session.</summary>
     private const int ShortestLifeSeconds = 6;
+
+    /// <summary>Read once, when the first session with a position is.</summary>
+    private volatile SessionBounds[]? _bounds;
 
     /// <summary>The time of the records.</summary>
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -31,7 +36,9 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
     public static string KeyOf(string clientId) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
 
     public async Task<StoredSession> ReadAsync(string key) =>
-        await stream.ReadAsync(new MessageQuery(Subject: Prefix + key)) is { } message ? Decode(message) : new StoredSession(key, 0, null);
+        await stream.ReadAsync(new MessageQuery(Subject: Prefix + key)) is { } message
+            ? await CheckAsync(Decode(message), isAloud: false)
+            : new StoredSession(key, 0, null);
 
     public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
 
@@ -47,8 +54,13 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
     public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
     {
         var page = await stream.ScanAsync([], after, PageLength);
-        var records = page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal));
-        return ([.. records.Select(Decode)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
+        var changes = new List<StoredSession>();
+        foreach (var message in page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal)))
+        {
+            changes.Add(await CheckAsync(Decode(message), isAloud: true));
+        }
+
+        return ([.. changes], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
     }
 
     /// <summary>Replaces one version of a session, and returns the new one; null if that version is not the current one.</summary>
@@ -65,4 +77,30 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
 
     private static StoredSession Decode(StoredMessage message) =>
         new(message.Subject[Prefix.Length..], message.Sequence, JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord));
+
+    /// <summary>Puts a session back that points beyond what a restore has left. Its next write makes that last.</summary>
+    private async ValueTask<StoredSession> CheckAsync(StoredSession session, bool isAloud)
+    {
+        if (session.Record is not { } record || record.Log != log.Settings.Created || !default(SessionBounds).AreExceededBy(record))
+        {
+            return session;
+        }
+
+        foreach (var bounds in _bounds ??= await SessionBounds.ReadAsync(stream, log, retained))
+        {
+            if (session.Version <= bounds.Version && bounds.AreExceededBy(record))
+            {
+                record = bounds.PutBack(record);
+                if (isAloud)
+                {
+                    LogPutBack(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), log.Settings.Name, record.Position);
+                }
+            }
+        }
+
+        return session with { Record = record };
+    }
+
+    [LoggerMessage(3430, LogLevel.Warning, "MQTT session {Client} was ahead of the restored messages, and goes on in {Stream} after sequence {Sequence}")]
+    private static partial void LogPutBack(ILogger logger, string client, string stream, ulong sequence);
 }
