@@ -18,14 +18,20 @@ internal sealed class JobAudit
     private readonly WatchedStream _letterView;
     private readonly HashSet<(Job? Job, string? Consumer)> _letters;
     private readonly List<Job> _stored;
-    private readonly HashSet<Job> _isStored;
+    private readonly HashSet<Job> _storedForAll;
+    private readonly HashSet<Job> _storedForOne;
 
     private JobAudit(JobQueue queue, LetterBox box, List<StoredMessage> stored, WatchedStream letters)
     {
         (_queue, _box, _letterView) = (queue, box, letters);
         _letters = [.. letters.Messages.Select(letter => (queue.Find(letter.Payload), letter.Headers[LetterBox.ConsumerHeader]))];
         _stored = [.. stored.Select(message => queue.Find(message.Payload)).OfType<Job>()];
-        _isStored = [.. _stored];
+        (_storedForAll, _storedForOne) = (JobsOf(isForOne: false), JobsOf(isForOne: true));
+
+        HashSet<Job> JobsOf(bool isForOne) =>
+            [.. stored.Where(message => IsForOne(message) == isForOne).Select(message => queue.Find(message.Payload)).OfType<Job>()];
+
+        bool IsForOne(StoredMessage message) => !queue.IsWorkQueue && message.Headers[LetterBox.ResentHeader] is not null;
     }
 
     /// <summary>Reads the queue first, so that a job which becomes a letter meanwhile is seen at least once.</summary>
@@ -36,7 +42,9 @@ internal sealed class JobAudit
         return new JobAudit(queue, box, stored, letters);
     }
 
-    public bool IsStored(Job job) => _isStored.Contains(job);
+    /// <summary>Whether the queue has a job for a consumer. The copy of a letter that was sent again is only for the consumer that gave it up.</summary>
+    public bool IsStored(Crew crew, Job job) => _storedForAll.Contains(job) || (_storedForOne.Contains(job) && crew.HasLetters
+        && (crew.Of(job).ResentAt is not null || crew.Of(job).TerminatedAt is not null || crew.MayHaveRunOut(job)));
 
     /// <summary>The acknowledged jobs of a consumer that are no letters, and were not finished by a time.</summary>
     public IEnumerable<Job> FindOpen(Crew crew, TimeSpan by) => _queue.Jobs.Where(job => job.Sequence > 0 && crew.Wants(job) && !_queue.TeamOf(crew).Exists(
@@ -69,7 +77,8 @@ internal sealed class JobAudit
 
     private IEnumerable<(string Symptom, Job Job)> Judge(Crew crew, TimeSpan now)
     {
-        var mine = _stored.FindAll(job => crew.HasWanted(job) && (crew.Of(job).Confirmed is null || job.IsCopied || crew.WasReset || _queue.HasCopies));
+        var mine = _stored.FindAll(job => crew.HasWanted(job) && IsStored(crew, job)
+            && (crew.Of(job).Confirmed is null || job.IsCopied || crew.WasReset || _queue.HasCopies));
         var givenUp = mine.FindAll(job => crew.HasLetters && crew.MayHaveGivenUp(job, now));
         var refused = givenUp.FindAll(job => LetterBox.MayRefuse(_letterView, job)).ToHashSet();
         var parked = givenUp.FindAll(job => crew.MayWait && (_letters.Contains((job, crew.Name)) || MayHaveLostLetter(crew, job, now)));
@@ -78,7 +87,7 @@ internal sealed class JobAudit
         var stop = crew.IsOrdered ? "its key is blocked" : "its consumer stops";
         foreach (var job in FindOpen(crew, now))
         {
-            var symptom = !IsStored(job) ? IsExcused(crew, job, now) ? null : Join("lost", ExplainLoss(crew, job, now))
+            var symptom = !IsStored(crew, job) ? IsExcused(crew, job, now) ? null : Join("lost", ExplainLoss(crew, job, now))
                 : StaysByItself(job) ? null
                 : !waits.Explain(job) ? Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, refused.Count > 0, now))
                 : WaitsForMissingBox(job) ? Join("never delivered", $"{stop} by a policy whose stream for letters the account lacks")
@@ -103,7 +112,7 @@ internal sealed class JobAudit
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
     private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
     {
-        var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(other) && crew.Of(other).Confirmed is null).ToList();
+        var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(crew, other) && crew.Of(other).Confirmed is null).ToList();
         var isGivenUpAndKept = givenUp.Contains(job) && !_queue.RemovesAcknowledged;
         var isBehindRefusedLetter = isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job);
         var isBehindGoneDelay = crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job);

@@ -8,6 +8,7 @@ namespace Bayou.Workloads.Jobs;
 internal sealed class LetterBox
 {
     public const string ConsumerHeader = "Nats-Dead-Letter-Consumer";
+    public const string ResentHeader = "Nats-Dead-Letter-Resent";
 
     /// <summary>More than the subject and the headers of a letter take, with the longest reason of a worker.</summary>
     private const int Overhead = 1200;

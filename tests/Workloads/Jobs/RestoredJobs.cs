@@ -28,12 +28,12 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         foreach (var (crew, open) in owed)
         {
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
-            open.FindAll(job => !audit.IsStored(job)).ForEach(job => Report("lost", crew, job));
+            open.FindAll(job => !audit.IsStored(crew, job)).ForEach(job => Report("lost", crew, job));
 
             // A work queue shows by itself what is still to be done. Without letters nothing shows which jobs the copy gives up.
-            if (!queue.IsWorkQueue && letters.Info.IsSuccess && (crew.HasLetters || !crew.HasMaxDeliver) && open.Exists(audit.IsStored))
+            if (!queue.IsWorkQueue && letters.Info.IsSuccess && (crew.HasLetters || !crew.HasMaxDeliver) && open.Exists(job => audit.IsStored(crew, job)))
             {
-                await DrainAsync(crew, open.FindAll(job => audit.IsStored(job) && !crew.Of(job).IsPutOff), letters);
+                await DrainAsync(crew, open.FindAll(job => audit.IsStored(crew, job) && !crew.Of(job).IsPutOff), letters);
             }
         }
 

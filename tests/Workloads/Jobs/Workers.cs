@@ -5,8 +5,6 @@ namespace Bayou.Workloads.Jobs;
 /// <summary>The workers of all consumers. They answer each job as its temper says, and judge what a delivery itself can show.</summary>
 internal sealed class Workers(Workload workload, Random random, JobQueue queue, LetterBox box)
 {
-    private const string ResentHeader = "Nats-Dead-Letter-Resent";
-
     private readonly double _longestWork = random.Pick(0.01, 0.3, 1.2);
     private TaskCompletionSource _hurry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TimeSpan _awayUntil;
@@ -94,7 +92,7 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
     private void CheckOrder(Crew crew, Job job, Delivery delivery)
     {
         var key = crew.KeyOf(job);
-        if (crew is { IsOrdered: true, IsReordered: false } && !job.IsCopied && delivery.Headers[ResentHeader] is null
+        if (crew is { IsOrdered: true, IsReordered: false } && !job.IsCopied && delivery.Headers[LetterBox.ResentHeader] is null
             && queue.Jobs.FirstOrDefault(HoldsKey) is { } before)
         {
             job.Message.Note(crew.Name, $"has not finished {before.Message}, of the same key:\n{before.Message.Life()}");
@@ -110,7 +108,7 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
     private void CheckRepeat(Crew crew, Job job, Delivery delivery, TimeSpan asked)
     {
         var handling = crew.Of(job);
-        if (!queue.IsWorkQueue && delivery.Headers[ResentHeader] is not null && !crew.MayHaveGivenUp(job, World.Now))
+        if (!queue.IsWorkQueue && delivery.Headers[LetterBox.ResentHeader] is not null && !crew.MayHaveGivenUp(job, World.Now))
         {
             Report("is sent again to a consumer that never gave it up", crew, job);
         }

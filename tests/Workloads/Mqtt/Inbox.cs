@@ -11,10 +11,8 @@ public sealed class Inbox
 
     public Inbox(Fleet fleet, string name, bool isShared = false)
     {
-        // The standard keeps the order of one publisher's messages with the same topic and QoS. The members of a group are not in step.
-        var promise = new Promise(Repeats.Allowed, isShared ? null : message => fleet[message] is { Connection: not null } post
-            ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"
-            : message.Name);
+        // The members of a group are not in step.
+        var promise = new Promise(Repeats.Allowed, isShared ? null : OrderKeyOf);
         (_fleet, IsShared) = (fleet, isShared);
         Owed = fleet.Ledger.Open(isShared ? "mqtt shared subscription" : "mqtt session", name, fleet.Account, promise);
     }
@@ -67,4 +65,12 @@ public sealed class Inbox
             Owed.Excuse(message, reason);
         }
     }
+
+    /// <summary>
+    /// The standard keeps the order of one device's messages with the same topic and QoS. That ends at the line to another site: each server has its own line,
+    /// so the messages of a device that has changed its server can overtake each other.
+    /// </summary>
+    private string OrderKeyOf(Message message) => _fleet[message] is { Connection: not null } post && post.Site == Devices[0].Site
+        ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"
+        : message.Name;
 }
