@@ -23,6 +23,7 @@ public sealed class World
         (Stage, Options, _begun, _random) = (stage, options, stage.Time.GetTimestamp(), Draws.For(options.Seed, nameof(World)));
         Story = new Story(() => Now);
         Ledger = new Ledger(this);
+        Tls = Tls.Draw(stage, Draws.For(options.Seed, nameof(Tls)));
         _layout = new Layout(this, Draws.For(options.Seed, nameof(Layout)));
         _layout.Draw();
         Slowness = _random.Chance(0.15) && stage.IsSimulated ? 8 : 1;
@@ -38,6 +39,9 @@ public sealed class World
     public Story Story { get; }
 
     public Ledger Ledger { get; }
+
+    /// <summary>Null if no port is encrypted.</summary>
+    public Tls? Tls { get; }
 
     public Usage Usage { get; } = new();
 
@@ -176,7 +180,7 @@ public sealed class World
     private async Task RunPhasesAsync()
     {
         var sites = Sites.Select(static site => $"{site} ({string.Join(", ", site.Processes)}){string.Concat(site.Hubs.Select(static hub => $" at {hub}"))}");
-        Story.Tell("world", $"seed {Options.Seed}: {string.Join("; ", sites)}; accounts {string.Join(", ", Accounts)}");
+        Story.Tell("world", $"seed {Options.Seed}: {string.Join("; ", sites)}; accounts {string.Join(", ", Accounts)}{(Tls is null ? "" : $"; {Tls}")}");
         Story.Tell("world", $"workloads {string.Join(", ", Workloads.Select(static workload => workload.Name))}");
         Configure();
         await Task.WhenAll(StartServersAsync(), ForAllAsync(static workload => workload.SetUpAsync()));

@@ -11,9 +11,14 @@ public delegate int FrameParser(ReadOnlySpan<byte> bytes);
 public sealed class Wire
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(6);
 
     private readonly World _world;
-    private readonly ClientStream _stream;
+    private ClientStream _stream;
+
+    /// <summary>Bytes that came before the handshake of TLS, and that the parser has not got yet.</summary>
+    private ReadOnlyMemory<byte> _greeting;
+
     private ArrayBufferWriter<byte> _waiting = new();
     private ArrayBufferWriter<byte> _leaving = new();
     private Task _writing = Task.CompletedTask;
@@ -23,16 +28,24 @@ public sealed class Wire
 
     public bool IsOpen { get; private set; } = true;
 
-    /// <summary>Connects to a port; null if that is refused or takes too long.</summary>
+    /// <summary>Connects to a port, with TLS if the world encrypts it; null if that is refused or takes too long.</summary>
     public static async Task<Wire?> OpenAsync(World world, Server server, Port port)
     {
         using var timeout = new CancellationTokenSource(ConnectTimeout, world.Time);
+        Wire? wire = null;
         try
         {
-            return new Wire(world, await world.Stage.ConnectAsync(server.Machine, port, timeout.Token));
+            wire = new Wire(world, await world.Stage.ConnectAsync(server.Machine, port, timeout.Token));
+            if (world.Tls is { } tls && tls.Encrypts(port))
+            {
+                await wire.EncryptAsync(tls, server, port);
+            }
+
+            return wire;
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException)
         {
+            wire?.Reset();
             return null;
         }
     }
@@ -103,8 +116,31 @@ public sealed class Wire
 
     private static bool IsBroken(Exception exception) => exception is IOException or ObjectDisposedException or OperationCanceledException;
 
+    /// <summary>Makes the handshake of TLS. The client port sends its INFO before that, in the clear.</summary>
+    private async Task EncryptAsync(Tls tls, Server server, Port port)
+    {
+        using var timeout = new CancellationTokenSource(HandshakeTimeout, _world.Time);
+        var greeting = new ArrayBufferWriter<byte>();
+        while (port == Port.Clients && !greeting.WrittenSpan.EndsWith("\r\n"u8))
+        {
+            var count = await _stream.Bytes.ReadAtLeastAsync(greeting.GetMemory(), minimumBytes: 1, throwOnEndOfStream: true, timeout.Token);
+            greeting.Advance(count);
+        }
+
+        _stream = await tls.Certificates.HandshakeAsync(_stream, server.Machine, timeout.Token);
+        _greeting = greeting.WrittenMemory;
+        _world.Ledger.Count($"handshakes of TLS: {port}");
+    }
+
     private async ValueTask<int> ReadSomeAsync(Memory<byte> buffer)
     {
+        if (Math.Min(_greeting.Length, buffer.Length) is > 0 and var count)
+        {
+            _greeting[..count].CopyTo(buffer);
+            _greeting = _greeting[count..];
+            return count;
+        }
+
         try
         {
             return await _stream.Bytes.ReadAsync(buffer);

@@ -13,7 +13,7 @@ internal static class Commands
     public static async Task<CommandResult> RunCommandAsync(this Workload workload, Server? server, IReadOnlyList<string> line, TimeSpan? killAfter = null)
     {
         using var kill = new CancellationTokenSource(killAfter ?? Timeout.InfiniteTimeSpan, workload.World.Time);
-        var result = await workload.World.Stage.RunAsync(server is null ? line : [.. line, "--server", server.AdminUrl], kill.Token);
+        var result = await workload.World.Stage.RunAsync(server is null ? line : [.. line, .. server.AdminOptions], kill.Token);
         var name = line[0] is "backup" or "restore" ? line[0] : $"{line[0]} {line[1]}";
         var (command, said) = ($"bayou {string.Join(' ', line)}", $"{result.Errors}{result.Output}".ReplaceLineEndings(" "));
         workload.Tell($"{command}{(server is null ? "" : $" at {server}")} exits with {result.ExitCode}: {said[..Math.Min(said.Length, MostTold)]}");

@@ -38,8 +38,10 @@ public sealed class Server
     /// <summary>Whether its holder has given it a reason to end by itself, such as a full disk or a mistyped setting.</summary>
     public bool MayDie { get; set; }
 
-    /// <summary>Its monitoring port with the administrator's login, for <c>--server</c>.</summary>
-    public string AdminUrl => $"http://{_world.System.Owner.InUrl}{AddressOf(Port.Monitoring)}";
+    /// <summary>The options by which a command reaches it as the administrator: at its client port if that has TLS, else at its monitoring port.</summary>
+    public string[] AdminOptions => _world.Tls is { } tls && tls.Encrypts(Port.Clients)
+        ? ["--server", $"tls://{_world.System.Owner.InUrl}{AddressOf(Port.Clients)}", .. tls.CommandOptions]
+        : ["--server", $"http://{_world.System.Owner.InUrl}{AddressOf(Port.Monitoring)}"];
 
     /// <summary><c>host:port</c> by which others reach a port.</summary>
     public string AddressOf(Port port) => $"{Machine.Host}:{Machine.NumberOf(port)}";
@@ -79,7 +81,9 @@ public sealed class Server
             file.Block("accounts").Block(account.Name).Merge(account.Settings);
         }
 
-        Machine.Configuration = file.Merge(Site.Settings).Merge(Settings).ToText();
+        file.Merge(Site.Settings).Merge(Settings);
+        _world.Tls?.AddTo(file);
+        Machine.Configuration = file.ToText();
         _world.Usage.NoteSettings(file);
     }
 

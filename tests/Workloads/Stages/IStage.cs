@@ -11,6 +11,9 @@ public interface IStage
     /// <summary>Whether time is virtual, so that minutes cost little and a seed repeats its run.</summary>
     bool IsSimulated { get; }
 
+    /// <summary>Null if the stage has no TLS.</summary>
+    ICertificates? Certificates { get; }
+
     /// <summary>Whether the stage can cause a fault. To ask for another one throws <see cref="NotSupportedException"/>.</summary>
     bool Offers(StageFault fault);
 

@@ -11,6 +11,7 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
 {
     private readonly WorldThread _thread = new();
     private readonly TemporaryDirectory _directory = new();
+    private readonly Lazy<ProcessCertificates> _certificates = new();
     private readonly CancellationTokenSource _end = new();
     private readonly List<ProcessMachine> _machines = [];
     private readonly List<Socket> _sockets = [];
@@ -26,6 +27,8 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
     public TimeProvider Time { get; }
 
     public bool IsSimulated => false;
+
+    public ICertificates Certificates => _certificates.Value;
 
     /// <summary>Whether the stage is being cleared away, so that what a world has left under way must start nothing.</summary>
     internal bool IsEnded => _end.IsCancellationRequested;
@@ -90,6 +93,10 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
         _thread.Dispose();
         _end.Dispose();
         _directory.Dispose();
+        if (_certificates.IsValueCreated)
+        {
+            _certificates.Value.Dispose();
+        }
     }
 
     internal static NotSupportedException NotOffered(StageFault fault) => new($"The stage of processes has no fault {fault}.");

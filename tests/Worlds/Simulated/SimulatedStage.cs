@@ -70,6 +70,9 @@ internal sealed class SimulatedStage : IStage, IDisposable
 
     public bool IsSimulated => true;
 
+    /// <summary>None, since a handshake takes its chance from the system, and a seed would not repeat it.</summary>
+    public ICertificates? Certificates => null;
+
     public bool Offers(StageFault fault) => true;
 
     public IMachine AddMachine(string name)

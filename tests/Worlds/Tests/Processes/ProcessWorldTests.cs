@@ -1,6 +1,8 @@
 using Bayou.TestKit;
 using Bayou.Workloads;
 using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
+using Bayou.Workloads.Stages;
 using Bayou.Worlds.Command;
 using Bayou.Worlds.Processes;
 using Xunit;
@@ -26,9 +28,19 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
     [InlineData(3)]
     public async Task Short_world_keeps_its_promises(int servers)
     {
-        var world = await CheckAsync(new WorldOptions(await FirstSeedAsync(servers)) { Only = Basics, Storm = TimeSpan.FromSeconds(20) });
+        var world = await CheckShortAsync(servers, static tls => tls is null);
 
         Assert.Contains(world.Ledger.Counts.Keys, static happening => happening.StartsWith("arrivals: ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Short_world_with_tls_keeps_its_promises()
+    {
+        var world = await CheckShortAsync(servers: 3, static tls => tls is not null && tls.Encrypts(Port.Clients) && tls.Encrypts(Port.Routes));
+
+        Assert.Contains($"handshakes of TLS: {Port.Clients}", world.Ledger.Counts.Keys, StringComparer.Ordinal);
+        Assert.Contains("arrivals: restored stream", world.Ledger.Counts.Keys, StringComparer.Ordinal);
     }
 
     [Theory]
@@ -38,12 +50,15 @@ public sealed class ProcessWorldTests(ITestOutputHelper output)
         CheckAsync(new WorldOptions(TestSeed.Value + offset) { Storm = TimeSpan.FromSeconds(60) });
 
     /// <summary>A seed that is written down would draw another world, of up to eight processes, after each change of the layout.</summary>
-    private static async Task<int> FirstSeedAsync(int servers)
+    private static async Task<int> FirstSeedAsync(int servers, Predicate<Tls?> fits)
     {
         await using var stage = new ProcessStage();
         return await stage.RunAsync(_ => Task.FromResult(Enumerable.Range(1, 200).First(seed =>
-            new World(stage, new WorldOptions(seed)) is { Sites: [var site] } && site.Processes.Count == servers)));
+            new World(stage, new WorldOptions(seed)) is { Sites: [var site] } world && site.Processes.Count == servers && fits(world.Tls))));
     }
+
+    private async Task<World> CheckShortAsync(int servers, Predicate<Tls?> fits) =>
+        await CheckAsync(new WorldOptions(await FirstSeedAsync(servers, fits)) { Only = Basics, Storm = TimeSpan.FromSeconds(20) });
 
     private async Task<World> CheckAsync(WorldOptions options)
     {
