@@ -5,8 +5,8 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Backups;
 
 /// <summary>
-/// An operator who backs up whole sites under traffic and faults, to files and as generations. In the end each good backup that is still there is restored on
-/// new machines, and all workloads hold it against the ledger.
+/// An operator who backs up whole sites under traffic and faults, to files and as generations. In the end each good backup is restored on new machines, and
+/// all workloads hold it against the ledger. One that a later backup has overwritten or pushed out is restored from a copy that was made when it was new.
 /// </summary>
 public sealed class BackupsWorkload(World world) : Workload(world)
 {
@@ -14,11 +14,13 @@ public sealed class BackupsWorkload(World world) : Workload(world)
     private const int MostGood = 4;
 
     private readonly List<Place> _places = [];
+
+    /// <summary>All good backups, each with the name of a copy of its place.</summary>
+    private readonly List<(SavedBackup Backup, string Copy)> _good = [];
+
     private int _copies;
 
     public override double Share => 0.45;
-
-    private List<SavedBackup> Good => [.. _places.SelectMany(static place => place.Good)];
 
     public override async Task RunAsync()
     {
@@ -29,7 +31,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
         }
 
         var pause = World.Storm.TotalSeconds / World.Slowness / 6;
-        while (await PauseAsync(pause) && Good.Count < MostGood)
+        while (await PauseAsync(pause) && _good.Count < MostGood)
         {
             await TakeAsync(Random.Pick(_places), new Random(Random.Next()));
         }
@@ -37,7 +39,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
 
     public override async Task FinishAsync()
     {
-        if (Good.Count == 0 && Step("backs up after the faults"))
+        if (_good.Count == 0 && Step("backs up after the faults"))
         {
             var place = _places[0];
             if (!await World.EventuallyAsync(() => SaveAsync(place, [(Random.Pick(place.Site.Processes), null)])))
@@ -51,7 +53,10 @@ public sealed class BackupsWorkload(World world) : Workload(world)
             await ListAsync(place, "--verify");
         }
 
-        foreach (var backup in Good)
+        var inPlace = _places.SelectMany(static place => place.Good).ToList();
+        var replaced = _good.Where(good => !inPlace.Contains(good.Backup)).Select(static good => good.Backup with { Place = good.Copy }).ToList();
+        Ledger.Count("backups: restored from a copy", replaced.Count);
+        foreach (var backup in inPlace.Concat(replaced))
         {
             await RestoreAsync(backup, new Random(Random.Next()));
         }
@@ -65,7 +70,10 @@ public sealed class BackupsWorkload(World world) : Workload(world)
         if (Step($"backs up to {place.Name}{(place.Keep is { } keep ? $", keeping {keep}," : "")} {string.Join(" and ", how)}"))
         {
             await SaveAsync(place, commands);
-            await (random.Chance(0.3) ? ListAsync(place, random.Pick("--list", "--verify")) : Task.CompletedTask);
+            if (random.Chance(0.3))
+            {
+                await ListAsync(place, random.Pick("--list", "--verify"));
+            }
         }
     }
 
@@ -74,16 +82,32 @@ public sealed class BackupsWorkload(World world) : Workload(world)
     {
         var results = await Task.WhenAll(commands.Select(command => this.BackUpAsync(command.Server, place.Name, place.Keep, killAfter: command.KillAfter)));
         var good = results.OfType<SavedBackup>().ToList();
-        if (place.Keep is null)
-        {
-            // A command that did not report the backup good may still have replaced the file, under the key of now.
-            var newest = good.FirstOrDefault() ?? (place.Good is [var older] ? older with { Keys = KeySettings.Of(commands[0].Server) } : null);
-            place.Good.Clear();
-            place.Good.AddRange(newest is null ? [] : [newest with { EndedAt = World.Now }]);
-        }
-        else
+        if (place.Keep is not null)
         {
             place.Good.AddRange(good);
+            if (commands.Count > 1)
+            {
+                // One command may have pushed out the generation of the other before that could be copied.
+                await ListAsync(place, "--list");
+            }
+        }
+        else if (good.Count > 0)
+        {
+            // The file is that of the command that has ended last.
+            good = [good[0] with { EndedAt = World.Now }];
+            place.Good.Clear();
+            place.Good.AddRange(good);
+        }
+        else if (place.Good is [var older])
+        {
+            // A command that did not report the backup good may still have replaced the file, under the key of now.
+            place.Good[0] = older with { Keys = KeySettings.Of(commands[0].Server), EndedAt = World.Now };
+        }
+
+        foreach (var backup in good.Where(place.Good.Contains))
+        {
+            _good.Add((backup, $"copy-{_good.Count + 1}-of-{place.Name}"));
+            World.Stage.Copy(place.Name, _good[^1].Copy);
         }
 
         return good.Count > 0;
@@ -145,6 +169,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
     /// <summary>A directory of generations, or a file if <paramref name="Keep"/> is null.</summary>
     private sealed record Place(Site Site, string Name, int? Keep)
     {
+        /// <summary>The good backups that are still there.</summary>
         public List<SavedBackup> Good { get; } = [];
     }
 }

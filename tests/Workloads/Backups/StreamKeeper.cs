@@ -11,7 +11,7 @@ namespace Bayou.Workloads.Backups;
 public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient client, StreamPast past)
 {
     /// <summary>Longer than a request may wait for the cluster.</summary>
-    private const double DoubtSeconds = 20;
+    public const double DoubtSeconds = 20;
 
     private int _files;
     private string? _complaint;

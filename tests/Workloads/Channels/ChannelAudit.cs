@@ -65,7 +65,9 @@ internal sealed class ChannelAudit(Workload workload, Site site, Account account
     public async Task ResumeAsync(RestoredBackup backup, Reader reader, string clientId)
     {
         var (twin, channel) = (reader.InBackup(backup), reader.Channels[0]);
-        var draining = twin.DrainAsync();
+
+        // A durable that is owed nothing must still have the time to send what it should not.
+        var draining = Task.WhenAll(twin.DrainAsync(), World.WaitAsync(2));
         await Task.WhenAll(
             FollowAsync(reader.Wish with { Start = StartPosition.NewOnly }, Take, draining, clientId),
             channel.Rules.MaxDeliveries > 0

@@ -12,12 +12,19 @@ namespace Bayou.Workloads.Channels;
 /// </summary>
 internal sealed class Reader
 {
+    /// <summary>A site without troubles has stored an ack within this time.</summary>
+    private static readonly TimeSpan AckTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>Leaders are found within this time after a fault.</summary>
+    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(20);
+
     private readonly World _world;
     private readonly TimeSpan _askedAt;
     private readonly long _newestSeen;
     private readonly HashSet<(string Channel, long Sequence)> _unflagged = [];
     private readonly HashSet<Message> _done = [];
     private readonly Dictionary<Message, TimeSpan> _firstLetterAt = [];
+    private readonly OrderedDictionary<Message, TimeSpan> _lastAckAt = [];
 
     public Reader(World world, Account account, string name, List<Channel> channels, StanSubscription wish, string? way)
     {
@@ -125,6 +132,7 @@ internal sealed class Reader
         }
 
         message.Note(subscriber, $"sees it {delivery}");
+        _lastAckAt.Remove(message);
 
         // A first delivery may come after its repetition, but there are no two first ones.
         if (!delivery.IsRedelivered && !_unflagged.Add((channel.Name, delivery.Sequence)) && !MayRewind)
@@ -152,6 +160,7 @@ internal sealed class Reader
         Owed.Receive(message.Payload, $"{delivery}");
         Owed.Finish(message, subscriber);
         _done.Add(message);
+        _lastAckAt[message] = _world.Now;
         delivery.Acknowledge();
     }
 
@@ -177,6 +186,7 @@ internal sealed class Reader
     /// <summary>Opens the twin of its destination in a restored backup.</summary>
     public Destination InBackup(RestoredBackup backup)
     {
+        ConfirmAcks();
         var twin = Owed.InBackup(backup);
         twin.Circumstance = message => _firstLetterAt.TryGetValue(message, out var readAt) && MayBeStoredDuring(backup, readAt)
             ? "on its way between its channel and the letters"
@@ -189,6 +199,27 @@ internal sealed class Reader
     {
         var soonAfter = backup.EndedAt + TimeSpan.FromSeconds(1);
         return readAt > backup.BegunAt && (readAt <= soonAfter || backup.Original.Troubles.AreBetween(backup.BegunAt - TimeSpan.FromSeconds(5), soonAfter));
+    }
+
+    /// <summary>
+    /// NATS Streaming confirms no ack. But a lost one brings its message again or makes it a letter, unless the message or the position is gone. So an ack
+    /// after which neither has happened was stored, and soon if nothing failed at that time.
+    /// </summary>
+    private void ConfirmAcks()
+    {
+        if (RetiredAt is not null || MayRewind)
+        {
+            return;
+        }
+
+        foreach (var (message, at) in _lastAckAt)
+        {
+            if (!_firstLetterAt.ContainsKey(message) && !Channels.Exists(channel => channel.Excused.ContainsKey(message) || channel.Resent.Contains(message))
+                && !_world.Sites.Exists(site => site.Troubles.AreBetween(at - Recovery, at + AckTime) || site.LineTroubles.AreBetween(at, at + AckTime)))
+            {
+                Owed.ConfirmAck(message, at + AckTime);
+            }
+        }
     }
 
     private Message? FindOvertaken(Channel channel, Message message) => channel.Messages.Find(other =>

@@ -117,15 +117,32 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
         Server Pick() => random.Pick(queue.Site.Processes);
     }
 
+    /// <summary>Waits out a deletion in doubt, after the faults. If the stream for letters is there then, the deletion has not hit it.</summary>
+    public async Task EndDoubtAsync()
+    {
+        if (box.IsInDoubt)
+        {
+            await World.WaitAsync(StreamKeeper.DoubtSeconds);
+            box.IsInDoubt = !(await client.InsistAsync($"STREAM.INFO.{box.Name}")).IsSuccess;
+            workload.Ledger.Count($"deletions in doubt: stream for letters {(box.IsInDoubt ? "is gone" : "is there")} afterwards");
+        }
+    }
+
     /// <summary>Looks at what a restore has left that did not report success, and deletes an unfinished stream, as the manual says.</summary>
     private async Task<bool> IsRestoredAsync(HashSet<(Job?, string?)> saved)
     {
+        var begun = World.Now;
         await World.WaitAsync(2);
         var info = await client.InsistAsync($"STREAM.INFO.{box.Name}");
         var isFinished = info["config"]?["subjects"] is JsonArray { Count: > 0 };
         if (info.IsSuccess && !isFinished)
         {
             await DeleteBoxAsync(saved);
+        }
+        else if (!info.IsSuccess && box.IsInDoubt)
+        {
+            // The restore may have completed and taken letters, before a late deletion has hit it.
+            ExcuseUnsaved(saved, begun);
         }
 
         return isFinished;
@@ -140,11 +157,16 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
             await client.InsistAsync(request);
         }
 
+        ExcuseUnsaved(saved, begun);
+    }
+
+    private void ExcuseUnsaved(HashSet<(Job?, string?)> saved, TimeSpan since)
+    {
         foreach (var crew in queue.Crews)
         {
             foreach (var job in queue.Jobs.Where(job => crew.MayHaveGivenUp(job, World.Now) && !saved.Contains((job, crew.Name))))
             {
-                ExcuseLetter(crew, job, begun, "has deleted the stream for letters, and perhaps a letter of it that was not saved");
+                ExcuseLetter(crew, job, since, "has deleted the stream for letters, and perhaps a letter of it that was not saved");
             }
         }
     }

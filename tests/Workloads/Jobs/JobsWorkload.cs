@@ -42,7 +42,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         _tempers = [.. Enumerable.Repeat(Temper.Good, Random.Pick(4, 12, 30)), Temper.Poison, .. Enum.GetValues<Temper>().Where(_ => Random.Chance(0.5))];
         (_owner, _publisher) = (ConnectJetStream(_site, account.Owner, "owner"), ConnectJetStream(_site, account.Owner, "publisher"));
         (_jobs, _letters) = (new WatchedStream(_owner, JobQueue.Name), new WatchedStream(_owner, _box.Name));
-        (_workers, _operator) = (new Workers(this, new Random(Random.Next()), _queue, _box), new JobOperator(this, _queue, _box, _owner, _letters));
+        (_workers, _operator) = (new Workers(this, new Random(Random.Next()), _queue), new JobOperator(this, _queue, _box, _owner, _letters));
         Tell($"has {_queue.Config.ToJsonString()} at {_site} in {account}, with the policies {_policies}");
         Tell(_box.IsMissing ? $"has no {_box.Name}" : $"has {_box.Config.ToJsonString()}");
         await _owner.CreateStreamAsync(_queue.Config);
@@ -59,6 +59,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
     public override async Task SettleAsync()
     {
         _workers.Hurry();
+        await _operator.EndDoubtAsync();
         if (!_queue.MayBeFull)
         {
             await this.RequireWriteAsync("stream of jobs", () => _queue.PublishAsync(_publisher, _jobs, Random, Temper.Good, isTiny: true));

@@ -36,7 +36,7 @@ internal sealed class LetterBox
 
     public bool DropsOldLetters { get; }
 
-    /// <summary>Whether a request to delete it got no clear answer, and so may be carried out at any time.</summary>
+    /// <summary>Whether a request to delete it got no clear answer, and may yet be carried out, or has been after its restore.</summary>
     public bool IsInDoubt { get; set; }
 
     /// <summary>Whether it has, or once had, a limit by which it refuses letters.</summary>

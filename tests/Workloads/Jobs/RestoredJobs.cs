@@ -3,9 +3,14 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Jobs;
 
-/// <summary>Holds a restored backup against the jobs: each one that was open when it was taken is a letter there, or still reaches a worker.</summary>
+/// <summary>
+/// Holds a restored backup against the jobs: each one that was open when it was taken is a letter there, or still reaches a worker.
+/// One whose ack was confirmed before stays done.
+/// </summary>
 internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox box, RestoredBackup backup)
 {
+    private const string DoneBefore = "although its ack was stored before the backup";
+
     /// <summary>A letter that was refused is tried again within this time.</summary>
     private static readonly TimeSpan Retry = TimeSpan.FromSeconds(5);
 
@@ -28,7 +33,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         foreach (var (crew, open) in owed)
         {
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
-            open.FindAll(job => !audit.IsStored(crew, job)).ForEach(job => Report("lost", crew, job));
+            open.FindAll(job => !audit.IsStored(crew, job)).ForEach(job => Report("lost", Moving(crew, job), crew, job));
 
             // A work queue shows by itself what is still to be done. Without letters nothing shows which jobs the copy gives up.
             if (!queue.IsWorkQueue && letters.Info.IsSuccess && (crew.HasLetters || !crew.HasMaxDeliver) && open.Exists(job => audit.IsStored(crew, job)))
@@ -37,8 +42,34 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             }
         }
 
+        if (queue.IsWorkQueue)
+        {
+            await CheckDoneJobsAreGoneAsync(jobs);
+        }
+
         await _client.Nats.CloseAsync();
     }
+
+    private async Task CheckDoneJobsAreGoneAsync(WatchedStream jobs)
+    {
+        List<(Crew Crew, Job Job)> kept = [];
+        await World.EventuallyAsync(async () =>
+        {
+            kept =
+            [
+                .. from message in await jobs.LookAsync()
+                   let job = queue.Find(message.Payload)
+                   from crew in queue.Crews
+                   where job is not null && WasDone(crew, job, message.Sequence)
+                   select (crew, job),
+            ];
+            return kept.Count == 0;
+        });
+        kept.ForEach(one => Report("is in its work queue again", DoneBefore, one.Crew, one.Job));
+    }
+
+    private bool WasDone(Crew crew, Job job, long sequence) =>
+        crew.Of(job).Confirmed is { } confirmed && confirmed.At <= backup.BegunAt && confirmed.Sequence == sequence;
 
     /// <summary>Lets nothing wait any more, and acknowledges all that comes.</summary>
     private async Task DrainAsync(Crew crew, List<Job> open, WatchedStream letters)
@@ -56,11 +87,17 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             open.RemoveAll(given.Contains);
             return open.Count == 0;
         });
-        open.ForEach(job => Report("passed over", crew, job));
+        open.ForEach(job => Report("passed over", Moving(crew, job), crew, job));
 
         void Take(Delivery delivery)
         {
-            open.Remove(queue.Find(delivery.Payload)!);
+            var job = queue.Find(delivery.Payload)!;
+            if (!crew.WasReset && !queue.HasCopies && WasDone(crew, job, delivery.Sequence))
+            {
+                Report("comes again", DoneBefore, crew, job);
+            }
+
+            open.Remove(job);
             _client.Answer(delivery);
         }
     }
@@ -82,8 +119,8 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         return mayBeGivenUp && (mayBeSentAgain || (!wasLetterBefore && (deliveries[^1] >= since || mayHaveWaited)));
     }
 
-    private void Report(string anomaly, Crew crew, Job job) => workload.Ledger.Report(
-        $"restored job: {anomaly}{(Moving(crew, job) is { } circumstance ? $", {circumstance}" : "")}",
+    private void Report(string anomaly, string? circumstance, Crew crew, Job job) => workload.Ledger.Report(
+        $"restored job: {anomaly}{(circumstance is null ? "" : $", {circumstance}")}",
         $"{job.Message} of {crew.Name} in {backup.Name}, of {backup.BegunAt.TotalSeconds:F3} to {backup.EndedAt.TotalSeconds:F3} s",
         job.Message);
 }

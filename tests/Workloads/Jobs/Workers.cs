@@ -3,7 +3,7 @@ using Bayou.Workloads.Clients.JetStream;
 namespace Bayou.Workloads.Jobs;
 
 /// <summary>The workers of all consumers. They answer each job as its temper says, and judge what a delivery itself can show.</summary>
-internal sealed class Workers(Workload workload, Random random, JobQueue queue, LetterBox box)
+internal sealed class Workers(Workload workload, Random random, JobQueue queue)
 {
     private readonly double _longestWork = random.Pick(0.01, 0.3, 1.2);
     private TaskCompletionSource _hurry = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -102,7 +102,7 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue, 
 
         bool HoldsKey(Job other) => other.Sequence > 0 && other.Sequence < delivery.Sequence && crew.HasWanted(other) && crew.Of(other).DoneAt is null
             && crew.KeyOf(other) == key && !(crew.MayHaveGivenUp(other, World.Now) && (!crew.MayWait || crew.Of(other).LetterRemovableAt is not null))
-            && !(box.IsInDoubt && crew.MayHaveGivenUp(other, World.Now)) && !queue.MayHaveRemoved(other);
+            && !queue.MayHaveRemoved(other);
     }
 
     private void CheckRepeat(Crew crew, Job job, Delivery delivery, TimeSpan asked)

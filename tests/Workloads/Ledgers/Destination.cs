@@ -60,6 +60,9 @@ public sealed class Destination
         message.Note(by, "finishes it");
     }
 
+    /// <summary>Notes that the server has stored a receiver's ack by a time, so that no later backup may deliver the message again.</summary>
+    public void ConfirmAck(Message message, TimeSpan at) => ClaimOf(message).AckStoredAt ??= at;
+
     public bool HasArrived(Message message) => _claims.GetValueOrDefault(message) is { Arrivals: > 0 };
 
     public bool IsFinished(Message message) => _claims.GetValueOrDefault(message) is { FinishedAt: not null };
@@ -88,6 +91,11 @@ public sealed class Destination
         if (message.IsRefused)
         {
             Report("gets a refused message", message);
+        }
+
+        if (claim.IsDoneInBackup)
+        {
+            Report("comes again, although its ack was stored before the backup", message);
         }
 
         if (++claim.Arrivals == 1)
@@ -124,7 +132,7 @@ public sealed class Destination
 
     /// <summary>
     /// Opens the twin of this destination in a restored backup. It is owed what was acknowledged before the backup began, and was neither finished nor
-    /// excused when that ended.
+    /// excused when that ended. It must not get what had its ack stored before the backup began.
     /// </summary>
     public Destination InBackup(RestoredBackup backup, Promise? promise = null)
     {
@@ -136,8 +144,13 @@ public sealed class Destination
             {
                 IsExpected = claim.IsExpected && message.AcknowledgedAt <= backup.BegunAt && !(claim.FinishedAt <= backup.EndedAt)
                     && !(claim.ExcusedAt <= backup.EndedAt),
+                IsDoneInBackup = claim.AckStoredAt <= backup.BegunAt,
                 Sends = claim.Sends,
             };
+            if (twin._claims[message].IsDoneInBackup)
+            {
+                _world.Ledger.Count($"acks that a restore must keep: {Kind}");
+            }
         }
 
         return twin;
@@ -190,6 +203,10 @@ public sealed class Destination
         public int PlainRepeats { get; set; }
 
         public TimeSpan? FinishedAt { get; set; }
+
+        public TimeSpan? AckStoredAt { get; set; }
+
+        public bool IsDoneInBackup { get; init; }
 
         public TimeSpan? ExcusedAt { get; set; }
 

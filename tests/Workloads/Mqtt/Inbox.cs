@@ -6,8 +6,11 @@ namespace Bayou.Workloads.Mqtt;
 /// <summary>The account of the deliveries with QoS 1 and 2 of one device, or of all members of a shared subscription.</summary>
 public sealed class Inbox
 {
+    /// <summary>The manual lets a server take two seconds until it has stored the acks of a session.</summary>
+    private static readonly TimeSpan AckTime = TimeSpan.FromSeconds(4);
+
     private readonly Fleet _fleet;
-    private readonly Dictionary<Post, (MqttConnection On, int Qos)> _arrivals = [];
+    private readonly OrderedDictionary<Post, (MqttConnection On, int Qos, TimeSpan At)> _arrivals = [];
 
     public Inbox(Fleet fleet, string name, bool isShared = false)
     {
@@ -41,7 +44,20 @@ public sealed class Inbox
             }
         }
 
-        _arrivals[post] = (connection, delivery.Qos);
+        _arrivals[post] = (connection, delivery.Qos, _fleet.World.Now);
+    }
+
+    /// <summary>Takes the acks for stored that a device sent at once, on a connection that went on while nothing failed. MQTT confirms none.</summary>
+    public void ConfirmAcks()
+    {
+        foreach (var (post, (connection, _, at)) in _arrivals)
+        {
+            if (!IsShared && post.IsStoredOnce && post.Site == Devices[0].Site && !connection.WasSlow && !(connection.EndedAt < at + AckTime)
+                && _fleet.WasSteady(post.Site, at, at + AckTime))
+            {
+                Owed.ConfirmAck(post.Message, at + AckTime);
+            }
+        }
     }
 
     /// <summary>Reports an anomaly that the circumstances of a loss have no part in.</summary>

@@ -60,6 +60,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
 
     private void OpenTwin(Inbox inbox)
     {
+        inbox.ConfirmAcks();
         var twin = _twins[inbox] = inbox.Owed.InBackup(backup, Promise.AtLeastOnce);
         foreach (var message in twin.Invited.ToList())
         {

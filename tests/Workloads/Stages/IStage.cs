@@ -27,6 +27,9 @@ public interface IStage
     /// <summary>Path of a file or folder that commands may write, such as a backup. It is the same for all commands, and outlives every machine.</summary>
     string PathOf(string name);
 
+    /// <summary>Copies such a file, or a folder with all below it, to a new name. No command may be writing there.</summary>
+    void Copy(string name, string copy);
+
     /// <summary>Runs <c>bayou</c> with these arguments on the operator's machine. <paramref name="kill"/> ends it as SIGKILL would.</summary>
     Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, CancellationToken kill);
 

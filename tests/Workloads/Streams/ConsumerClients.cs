@@ -172,6 +172,7 @@ internal sealed class ConsumerClients(Workload workload, DrawnConsumer consumer,
         {
             message.Note(client.Name, "has its ack confirmed");
             _confirmed.TryAdd(delivery.Sequence, World.Now);
+            received.ConfirmAck(message, World.Now);
         }
     }
 }

@@ -75,6 +75,11 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
             var clients = new ConsumerClients(this, consumer, backup.Copy, received);
             clients.Start();
             await received.DrainAsync();
+            if (!await auditor.AwaitEndAsync(Stream, consumer.Name))
+            {
+                Ledger.Report($"{received.Kind}: never comes to its end", received.Name);
+            }
+
             await clients.StopAsync();
         }));
     });

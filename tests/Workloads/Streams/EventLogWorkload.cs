@@ -71,6 +71,11 @@ public class EventLogWorkload(World world) : Workload(world)
         using var drained = new CancellationTokenSource();
         var reading = ReadAsync(auditor, read, drained.Token);
         await read.DrainAsync();
+        if (!await auditor.AwaitEndAsync(Stream, Consumer))
+        {
+            Ledger.Report($"{read.Kind}: never comes to its end", read.Name);
+        }
+
         await drained.CancelAsync();
         await reading;
         await auditor.Nats.CloseAsync();
@@ -103,9 +108,22 @@ public class EventLogWorkload(World world) : Workload(world)
                 if (read.Receive(delivery.Payload, $"{delivery}", isFlagged: delivery.Count > 1) is { } message)
                 {
                     read.Finish(message, reader.Name);
-                    reader.Answer(delivery);
+                    Detach(AcknowledgeAsync(reader, delivery, read, message));
                 }
             });
+        }
+    }
+
+    private async Task AcknowledgeAsync(JetStreamClient reader, Delivery delivery, Destination read, Message message)
+    {
+        if (Random.Chance(0.5))
+        {
+            reader.Answer(delivery);
+        }
+        else if (await reader.ConfirmAsync(delivery))
+        {
+            message.Note(reader.Name, "has its ack confirmed");
+            read.ConfirmAck(message, World.Now);
         }
     }
 }

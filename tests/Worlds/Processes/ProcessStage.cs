@@ -70,6 +70,17 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
 
     public string PathOf(string name) => Path.Combine(_operatorFolder, name);
 
+    public void Copy(string name, string copy)
+    {
+        var (source, target) = (PathOf(name), PathOf(copy));
+        foreach (var file in File.Exists(source) ? [source] : Directory.GetFiles(source, "*", SearchOption.AllDirectories))
+        {
+            var path = target + file[source.Length..];
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            File.Copy(file, path);
+        }
+    }
+
     public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, CancellationToken kill) => RunInAsync(_operatorFolder, arguments, kill);
 
     public void SetCut(IMachine one, IMachine other, bool isCut) => throw NotOffered(StageFault.Network);

@@ -99,6 +99,8 @@ internal sealed class SimulatedStage : IStage, IDisposable
 
     public string PathOf(string name) => _commands.PathOf(name);
 
+    public void Copy(string name, string copy) => _commands.Copy(name, copy);
+
     public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, CancellationToken kill) => RunAsync(arguments, here: null, kill);
 
     /// <summary>Runs a command in a process of its own.</summary>

@@ -110,6 +110,20 @@ public sealed class LedgerTests : IDisposable
         Assert.Equal([waiting, finishedLater], queue.InBackup(backup).Missing);
     }
 
+    [Theory]
+    [InlineData(true, "restored queue: comes again, although its ack was stored before the backup")]
+    [InlineData(false, null)]
+    public void Backup_KeepsTheAcksThatWereStoredBeforeIt(bool isBefore, string? symptom)
+    {
+        var queue = Open(Promise.AtLeastOnce);
+        var (message, before, begun, meanwhile) = (Publish(queue), Pass(), Pass(), Pass());
+        queue.ConfirmAck(message, isBefore ? before : meanwhile);
+
+        queue.InBackup(new RestoredBackup("backup", _world.Main, _world.Main, begun, Pass())).Receive(message.Payload, "");
+
+        Assert.Equal(symptom, Symptoms.SingleOrDefault());
+    }
+
     private Destination Open(Promise promise) => _world.Ledger.Open("queue", "Q", _account, promise);
 
     private Message Publish(Destination queue, bool isAcknowledged = true)

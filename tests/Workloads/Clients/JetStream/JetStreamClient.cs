@@ -148,6 +148,10 @@ public sealed class JetStreamClient(NatsClient nats, string prefix = "$JS.API")
     public async Task<bool> ConfirmAsync(Delivery delivery, string word = "+ACK") =>
         await nats.RequestAsync(delivery.AckSubject, Encoding.UTF8.GetBytes(word)) is { Status: 0, Payload: [] };
 
+    /// <summary>Waits until a consumer has delivered all its messages, and has their acks; false if that is overdue.</summary>
+    public Task<bool> AwaitEndAsync(string stream, string consumer) => World.EventuallyAsync(async () =>
+        await RequireAsync($"CONSUMER.INFO.{stream}.{consumer}") is var info && (long)info["num_pending"]! == 0 && (long)info["num_ack_pending"]! == 0);
+
     /// <summary>Insists on all messages that a stream has, oldest first. It makes no consumer, so it works for every kind of retention.</summary>
     public async Task<List<StoredMessage>> ReadAsync(string stream, long from = 1)
     {

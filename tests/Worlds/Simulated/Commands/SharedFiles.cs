@@ -48,6 +48,18 @@ internal sealed class SharedFiles
         _files.Remove(source);
     }
 
+    /// <summary>Copies a file, or a folder with all below it.</summary>
+    public void Copy(string source, string target)
+    {
+        foreach (var (path, file) in Find(source) is { } single ? [KeyValuePair.Create(source, single)] : Below(source).ToList())
+        {
+            var (copy, copyPath) = (new SharedFile(), target + path[source.Length..]);
+            copy.Bytes.AddRange(file.Bytes);
+            MakeFolder(FolderOf(copyPath));
+            Put(copyPath, copy);
+        }
+    }
+
     public void Delete(string path) => _files.Remove(path);
 
     private void Put(string path, SharedFile file) => _files[path] =

@@ -27,6 +27,8 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
     /// <summary>Path of a file or folder that commands may write.</summary>
     public string PathOf(string name) => $"{_files.Root}/{name}";
 
+    public void Copy(string name, string copy) => _files.Copy(PathOf(name), PathOf(copy));
+
     /// <summary>Starts <c>bayou arguments</c>.</summary>
     /// <param name="process">A new process. To end it kills the command, and <paramref name="done"/> is then never called.</param>
     /// <param name="time">Time of that process.</param>
