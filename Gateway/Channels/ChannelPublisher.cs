@@ -38,8 +38,8 @@ public sealed partial class ChannelPublisher(
     /// </summary>
     private const int MaxClosedBatches = 1024;
 
-    /// <summary>How long a channel that answers nothing may hold up a line from another cluster, which carries all accounts.</summary>
-    public static readonly TimeSpan LongestLineHold = TimeSpan.FromSeconds(2);
+    /// <summary>How long a channel that answers nothing may hold up a connection from another cluster, which carries all accounts.</summary>
+    public static readonly TimeSpan LongestClusterHold = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
     private readonly Lock _answering = new();
@@ -58,7 +58,7 @@ public sealed partial class ChannelPublisher(
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
 
-    /// <summary>Completes with the next answer; null while no line waits for one. Under the gate.</summary>
+    /// <summary>Completes with the next answer; null while no connection waits for one. Under the gate.</summary>
     private TaskCompletionSource? _answered;
 
     private int _isSendQueued;
@@ -77,13 +77,13 @@ public sealed partial class ChannelPublisher(
     /// <summary>Whether the channel makes no progress: its last answer was a refusal, or an answer is overdue. Any thread.</summary>
     public bool IsStuck => _isRefused || Waited > PublishBacklog.Timeout;
 
-    /// <summary>The same by the shorter patience of a line.</summary>
-    private bool IsStuckForLines => _isRefused || Waited >= LongestLineHold;
+    /// <summary>The same by the shorter patience of a connection.</summary>
+    private bool IsStuckForClusters => _isRefused || Waited >= LongestClusterHold;
 
     private TimeSpan Waited => Volatile.Read(ref _waitingSince) is var since and not 0 ? channels.Time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>Completes when the publishes that were added so far are answered, or the channel has stopped making progress.</summary>
-    public async Task WhenLineMayGoOnAsync()
+    public async Task WhenClusterMayGoOnAsync()
     {
         ulong? end = null;
         while (true)
@@ -92,7 +92,7 @@ public sealed partial class ChannelPublisher(
             lock (_gate)
             {
                 end ??= _nextNumber + (ulong)(_closed.Count + Math.Min(_open.Count, 1));
-                if (_nextNumber - (ulong)_underWay.Count >= end || IsStuckForLines)
+                if (_nextNumber - (ulong)_underWay.Count >= end || IsStuckForClusters)
                 {
                     return;
                 }
@@ -100,7 +100,7 @@ public sealed partial class ChannelPublisher(
                 answered = (_answered ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            await answered.WaitAsync(LongestLineHold / 8, channels.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await answered.WaitAsync(LongestClusterHold / 8, channels.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -202,7 +202,7 @@ public sealed partial class ChannelPublisher(
     private bool Admits(StreamingConnection sender, int cost)
     {
         _isUsed = true;
-        var isFull = sender.IsLine ? _closed.Count >= MaxClosedBatches && IsStuckForLines
+        var isFull = sender.IsOtherCluster ? _closed.Count >= MaxClosedBatches && IsStuckForClusters
             : sender.OpenPublishes is { } open ? open.Bytes - cost > backlog.ShareBytes && IsStuck
             : _closed.Count >= MaxClosedBatches;
         return !_isForgotten && !isFull;

@@ -53,8 +53,8 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Grows whenever a publish is not stored, before it counts as answered. For a protocol that has no inbox for each ack.</summary>
     public long RefusalCount => Interlocked.Read(ref _refusalCount);
 
-    /// <summary>Whether this is a line from another cluster, which is not held back for a channel that makes no progress.</summary>
-    internal bool IsLine { get; private init; }
+    /// <summary>Whether this is a connection from another cluster, which is not held back for a channel that makes no progress.</summary>
+    internal bool IsOtherCluster { get; private init; }
 
     /// <summary>Publishes that are not stored yet; null for a shared connection, which cannot be held back.</summary>
     internal OpenPublishes? OpenPublishes { get; }
@@ -66,7 +66,7 @@ public sealed class StreamingConnection : IOpenRequests
     /// Tracks the connection's messages that other accounts store by their imports. They hold the client back like its own, but their refusals are not its
     /// concern. On the read loop only.
     /// </summary>
-    public StreamingConnection Captured => _captured ??= new StreamingConnection(_reader) { IsLine = IsLine };
+    public StreamingConnection Captured => _captured ??= new StreamingConnection(_reader) { IsOtherCluster = IsOtherCluster };
 
     /// <summary>The state of a connection, created when the connection first sends something for a channel. On its read loop only.</summary>
     public static StreamingConnection Of(IPublisher publisher)
@@ -77,7 +77,7 @@ public sealed class StreamingConnection : IOpenRequests
             return state;
         }
 
-        state = new StreamingConnection(publisher.ReadControl) { IsLine = publisher is { Kind: ConnectionKind.SuperCluster, ReadControl: not null } };
+        state = new StreamingConnection(publisher.ReadControl) { IsOtherCluster = publisher is { Kind: ConnectionKind.SuperCluster, ReadControl: not null } };
         publisher.StreamingState = state;
 
         // Recent senders to the connection keep a reference to it for a while, which would keep all this state alive.
@@ -142,11 +142,11 @@ public sealed class StreamingConnection : IOpenRequests
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
             && (_protocol?.IsDeferring == true || _touched.Exists(static channel => !channel.IsStuck)))
         {
-            // A line's open bytes include those for stuck channels, so it waits only for the channels of this read.
-            var until = IsLine && _protocol?.IsDeferring != true
-                ? Task.WhenAny(caughtUp, Task.WhenAll(_touched.ConvertAll(static channel => channel.WhenLineMayGoOnAsync())))
+            // A connection's open bytes include those for stuck channels, so it waits only for the channels of this read.
+            var until = IsOtherCluster && _protocol?.IsDeferring != true
+                ? Task.WhenAny(caughtUp, Task.WhenAll(_touched.ConvertAll(static channel => channel.WhenClusterMayGoOnAsync())))
                 : caughtUp;
-            _reader!.Hold(until, IsLine && until == caughtUp ? ChannelPublisher.LongestLineHold : PublishBacklog.Timeout);
+            _reader!.Hold(until, IsOtherCluster && until == caughtUp ? ChannelPublisher.LongestClusterHold : PublishBacklog.Timeout);
         }
 
         _touched.Clear();

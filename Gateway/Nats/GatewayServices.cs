@@ -346,15 +346,15 @@ public static class GatewayServices
         // Before the port of routes, over which the other servers learn this address.
         if (endpoints.SuperCluster is { } superCluster)
         {
-            kestrel.Listen(superCluster, line =>
+            kestrel.Listen(superCluster, listener =>
             {
-                line.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
+                listener.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
                 if (options.SuperCluster.Tls is not null)
                 {
-                    line.UseTlsOfSuperCluster();
+                    listener.UseTlsOfSuperCluster();
                 }
 
-                line.UseConnectionHandler<ClusterAcceptor>();
+                listener.UseConnectionHandler<ClusterAcceptor>();
             });
         }
 

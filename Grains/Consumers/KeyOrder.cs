@@ -24,7 +24,7 @@ internal sealed class KeyOrder(int maxRuns)
 
     private const int None = -1;
 
-    private readonly Dictionary<ulong, Line> _lines = [];
+    private readonly Dictionary<ulong, KeyQueue> _queues = [];
 
     /// <summary>The keys of the messages under way, by sequence.</summary>
     private readonly Dictionary<ulong, ulong> _keys = [];
@@ -35,7 +35,7 @@ internal sealed class KeyOrder(int maxRuns)
     /// <summary>The key of each message that is finished and not settled.</summary>
     private readonly Queue<ulong> _finished = new();
 
-    /// <summary>The linked lists of all lines, and that of free entries.</summary>
+    /// <summary>The linked lists of all queues, and that of free entries.</summary>
     private List<Run> _runs = [];
     private int _free = None;
     private int _runCount;
@@ -57,7 +57,7 @@ internal sealed class KeyOrder(int maxRuns)
     public bool ShouldSettle => IsAwaited || _finished.Count >= MaxUnsettled;
 
     /// <summary>Keys that take memory, for tests.</summary>
-    internal int KeyCount => _lines.Count;
+    internal int KeyCount => _queues.Count;
 
     /// <summary>Adds pending messages whose keys are not known yet. They must follow all earlier ones.</summary>
     public void Inherit(SequenceRange range)
@@ -97,42 +97,42 @@ internal sealed class KeyOrder(int maxRuns)
     }
 
     /// <summary>Whether a further message of a key has to be held.</summary>
-    public bool IsBusy(ulong key) => _lines.ContainsKey(key);
+    public bool IsBusy(ulong key) => _queues.ContainsKey(key);
 
     /// <summary>Notes that a message is under way. A key can have several if they were sent before the order was switched on.</summary>
     public void Start(ulong sequence, ulong key, long now)
     {
         if (_keys.TryAdd(sequence, key))
         {
-            ref var line = ref LineOf(key);
-            (line.Blocker, line.Since) = line.Started++ == 0 ? (sequence, now) : (line.Blocker, line.Since);
+            ref var queue = ref QueueOf(key);
+            (queue.Blocker, queue.Since) = queue.Started++ == 0 ? (sequence, now) : (queue.Blocker, queue.Since);
         }
     }
 
     /// <summary>Holds a message until the earlier ones of its key are settled.</summary>
     public void Hold(ulong sequence, ulong key)
     {
-        ref var line = ref LineOf(key);
-        if (line is { Started: 0, Unsettled: 0, Head: None })
+        ref var queue = ref QueueOf(key);
+        if (queue is { Started: 0, Unsettled: 0, Head: None })
         {
             _ready.Enqueue(key, sequence);
         }
 
-        IsAwaited |= line is { Unsettled: > 0, Head: None };
-        Insert(ref line, sequence);
+        IsAwaited |= queue is { Unsettled: > 0, Head: None };
+        Insert(ref queue, sequence);
     }
 
     public bool IsHeld(ulong sequence, ulong key) =>
-        _lines.TryGetValue(key, out var line) && RunsFrom(line.Head).Any(run => run.First <= sequence && sequence <= run.Last);
+        _queues.TryGetValue(key, out var queue) && RunsFrom(queue.Head).Any(run => run.First <= sequence && sequence <= run.Last);
 
     /// <summary>A held message that may go now. It stays the next until it is started or dropped.</summary>
     public bool TryPeekReady(out ulong sequence)
     {
         for (; _ready.TryPeek(out var key, out _); _ready.Dequeue())
         {
-            if (_lines.TryGetValue(key, out var line) && line is { Started: 0, Unsettled: 0, Head: not None })
+            if (_queues.TryGetValue(key, out var queue) && queue is { Started: 0, Unsettled: 0, Head: not None })
             {
-                sequence = _runs[line.Head].First;
+                sequence = _runs[queue.Head].First;
                 return true;
             }
         }
@@ -145,18 +145,18 @@ internal sealed class KeyOrder(int maxRuns)
     public void StartReady(long now)
     {
         var key = _ready.Dequeue();
-        Start(TakeFirst(ref LineOf(key)), key, now);
+        Start(TakeFirst(ref QueueOf(key)), key, now);
     }
 
     /// <summary>Forgets the message that <see cref="TryPeekReady"/> named, which is gone.</summary>
     public void DropReady()
     {
         var key = _ready.Peek();
-        ref var line = ref LineOf(key);
-        TakeFirst(ref line);
-        if (line.Head == None)
+        ref var queue = ref QueueOf(key);
+        TakeFirst(ref queue);
+        if (queue.Head == None)
         {
-            _lines.Remove(_ready.Dequeue());
+            _queues.Remove(_ready.Dequeue());
         }
     }
 
@@ -165,9 +165,9 @@ internal sealed class KeyOrder(int maxRuns)
     {
         if (_keys.Remove(sequence, out var key))
         {
-            ref var line = ref LineOf(key);
-            (line.Started, line.Unsettled) = (line.Started - 1, line.Unsettled + 1);
-            IsAwaited |= line.Head != None;
+            ref var queue = ref QueueOf(key);
+            (queue.Started, queue.Unsettled) = (queue.Started - 1, queue.Unsettled + 1);
+            IsAwaited |= queue.Head != None;
             _finished.Enqueue(key);
         }
     }
@@ -185,19 +185,19 @@ internal sealed class KeyOrder(int maxRuns)
         while (count-- > 0)
         {
             var key = _finished.Dequeue();
-            ref var line = ref LineOf(key);
-            if (--line.Unsettled > 0 || line.Started > 0)
+            ref var queue = ref QueueOf(key);
+            if (--queue.Unsettled > 0 || queue.Started > 0)
             {
                 continue;
             }
 
-            if (line.Head == None)
+            if (queue.Head == None)
             {
-                _lines.Remove(key);
+                _queues.Remove(key);
             }
             else
             {
-                _ready.Enqueue(key, _runs[line.Head].First);
+                _ready.Enqueue(key, _runs[queue.Head].First);
             }
         }
     }
@@ -206,12 +206,12 @@ internal sealed class KeyOrder(int maxRuns)
     public ulong FindFirstWaiting()
     {
         var first = TryFindInherited(0, out var inherited) ? inherited : ulong.MaxValue;
-        return _lines.Values.Where(static line => line.Head != None).Select(line => _runs[line.Head].First).Append(first).Min();
+        return _queues.Values.Where(static queue => queue.Head != None).Select(queue => _runs[queue.Head].First).Append(first).Min();
     }
 
     /// <summary>The messages under way, each with the time since when it is, and the number of messages that are held behind it.</summary>
     public IEnumerable<(ulong Sequence, long Since, ulong HeldCount)> ListStarted() =>
-        _lines.Values.Where(static line => line.Started > 0).Select(static line => (line.Blocker, line.Since, line.HeldCount));
+        _queues.Values.Where(static queue => queue.Started > 0).Select(static queue => (queue.Blocker, queue.Since, queue.HeldCount));
 
     /// <summary>Forgets the held and inherited messages that are gone, and returns them in order. Looks at every one.</summary>
     public List<ulong> Sweep(Func<ulong, bool> isGone)
@@ -229,24 +229,24 @@ internal sealed class KeyOrder(int maxRuns)
             }
         }
 
-        foreach (var key in _lines.Keys.ToList())
+        foreach (var key in _queues.Keys.ToList())
         {
-            ref var line = ref LineOf(key);
-            var next = line.Head;
-            for ((line.Head, line.HeldCount) = (None, 0); next != None; next = runs[next].Next)
+            ref var queue = ref QueueOf(key);
+            var next = queue.Head;
+            for ((queue.Head, queue.HeldCount) = (None, 0); next != None; next = runs[next].Next)
             {
                 for (var sequence = runs[next].First; sequence <= runs[next].Last; sequence++)
                 {
                     if (Stays(sequence))
                     {
-                        Insert(ref line, sequence);
+                        Insert(ref queue, sequence);
                     }
                 }
             }
 
-            if (line is { Started: 0, Unsettled: 0, Head: None })
+            if (queue is { Started: 0, Unsettled: 0, Head: None })
             {
-                _lines.Remove(key);
+                _queues.Remove(key);
             }
         }
 
@@ -265,11 +265,11 @@ internal sealed class KeyOrder(int maxRuns)
         }
     }
 
-    private ref Line LineOf(ulong key)
+    private ref KeyQueue QueueOf(ulong key)
     {
-        ref var line = ref CollectionsMarshal.GetValueRefOrAddDefault(_lines, key, out var exists);
-        line.Head = exists ? line.Head : None;
-        return ref line;
+        ref var queue = ref CollectionsMarshal.GetValueRefOrAddDefault(_queues, key, out var exists);
+        queue.Head = exists ? queue.Head : None;
+        return ref queue;
     }
 
     private ref Run RunAt(int index) => ref CollectionsMarshal.AsSpan(_runs)[index];
@@ -282,14 +282,14 @@ internal sealed class KeyOrder(int maxRuns)
         }
     }
 
-    /// <summary>Puts a message into its line: at the end, unless it is a dead letter that is sent again.</summary>
-    private void Insert(ref Line line, ulong sequence)
+    /// <summary>Puts a message into its queue: at the end, unless it is a dead letter that is sent again.</summary>
+    private void Insert(ref KeyQueue queue, ulong sequence)
     {
-        (line.HeldCount, _heldCount) = (line.HeldCount + 1, _heldCount + 1);
-        var (before, after) = (None, line.Head);
-        if (after != None && _runs[line.Tail].First < sequence)
+        (queue.HeldCount, _heldCount) = (queue.HeldCount + 1, _heldCount + 1);
+        var (before, after) = (None, queue.Head);
+        if (after != None && _runs[queue.Tail].First < sequence)
         {
-            (before, after) = (line.Tail, None);
+            (before, after) = (queue.Tail, None);
         }
 
         while (after != None && _runs[after].First < sequence)
@@ -304,8 +304,8 @@ internal sealed class KeyOrder(int maxRuns)
         }
 
         var added = Allocate(new Run { First = sequence, Count = 1, Next = after });
-        (before == None ? ref line.Head : ref RunAt(before).Next) = added;
-        line.Tail = after == None ? added : line.Tail;
+        (before == None ? ref queue.Head : ref RunAt(before).Next) = added;
+        queue.Tail = after == None ? added : queue.Tail;
     }
 
     private int Allocate(in Run run)
@@ -322,14 +322,14 @@ internal sealed class KeyOrder(int maxRuns)
         return index;
     }
 
-    private ulong TakeFirst(ref Line line)
+    private ulong TakeFirst(ref KeyQueue queue)
     {
-        (line.HeldCount, _heldCount) = (line.HeldCount - 1, _heldCount - 1);
-        ref var run = ref RunAt(line.Head);
+        (queue.HeldCount, _heldCount) = (queue.HeldCount - 1, _heldCount - 1);
+        ref var run = ref RunAt(queue.Head);
         var sequence = run.First++;
         if (--run.Count == 0)
         {
-            (line.Head, run.Next, _free) = (run.Next, _free, line.Head);
+            (queue.Head, run.Next, _free) = (run.Next, _free, queue.Head);
             if (--_runCount == 0 && _runs.Capacity > KeptRuns)
             {
                 (_runs, _free) = ([], None);
@@ -341,7 +341,7 @@ internal sealed class KeyOrder(int maxRuns)
 
     /// <summary>The messages of one key.</summary>
     [StructLayout(LayoutKind.Auto)]
-    private struct Line
+    private struct KeyQueue
     {
         public int Started;
         public int Unsettled;

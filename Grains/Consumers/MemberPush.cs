@@ -58,7 +58,7 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
                 continue;
             }
 
-            RelayedMessages.Add(order, sequence, redeliveryCount);
+            RelayOrderMessages.Add(order, sequence, redeliveryCount);
             outgoing.Take();
         }
 

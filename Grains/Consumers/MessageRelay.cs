@@ -19,7 +19,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
         var relayed = new Relayed();
         try
         {
-            if (!channel.IsStopped && await channel.ReachesAsync(RelayedMessages.LastOf(order), Rest(channel, from, order)))
+            if (!channel.IsStopped && await channel.ReachesAsync(RelayOrderMessages.LastOf(order), Rest(channel, from, order)))
             {
                 await SendAsync(channel, from, order, relayed);
             }
@@ -35,7 +35,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
 
     private async Task SendAsync(ChannelReplica channel, SiloNumber from, Relay order, Relayed relayed)
     {
-        var messages = new RelayedMessages(order, relayed.Missing);
+        var messages = new RelayOrderMessages(order, relayed.Missing);
         using var sender = new DeliverySender(channel.OpenScan(), channel.IsDeleted, port.Open(channel.Name, order.Inbox));
         while (Rest(channel, from, order) > TimeSpan.Zero && await sender.SendAsync(messages) is { } outcome)
         {
@@ -65,7 +65,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
 /// <summary>
 /// The messages that an order names, in the order in which they are to be sent. Those that do not exist are added to <paramref name="missing"/>.
 /// </summary>
-internal sealed class RelayedMessages(Relay order, ICollection<ulong> missing) : IOutgoing
+internal sealed class RelayOrderMessages(Relay order, ICollection<ulong> missing) : IOutgoing
 {
     private int _run;
     private ulong _place;

@@ -10,7 +10,7 @@ public sealed record RegionPlan(string Name)
     /// <summary>Executable of its servers: Bayou or a nats-server.</summary>
     public string Program { get; init; } = ServerProgram.Path;
 
-    /// <summary>More lines of each configuration file. Paths are relative to the server's own directory.</summary>
+    /// <summary>More connections of each configuration file. Paths are relative to the server's own directory.</summary>
     public string Settings { get; init; } = "";
 
     /// <summary>More keys of its gateway block.</summary>
@@ -69,7 +69,7 @@ public sealed class Regions : IAsyncDisposable
     /// <summary>The port at which a server accepts other clusters.</summary>
     public int GatewayPortOf(string region, int index) => Find(region, index).GatewayPort;
 
-    /// <summary>Waits until each running server has a route to the others of its region, and a line to every other region that runs.</summary>
+    /// <summary>Waits until each running server has a route to the others of its region, and a connection to every other region that runs.</summary>
     public async Task JoinedAsync()
     {
         var running = _members.FindAll(static member => member.Process is { IsRunning: true });
@@ -82,7 +82,7 @@ public sealed class Regions : IAsyncDisposable
         }
     }
 
-    /// <summary>The clusters to which a <c>/gatewayz</c> shows a line.</summary>
+    /// <summary>The clusters to which a <c>/gatewayz</c> shows a connection.</summary>
     public static IEnumerable<string> OutboundOf(JsonElement page) => page.GetProperty("outbound_gateways").EnumerateObject().Select(static one => one.Name);
 
     /// <summary>Writes the configuration files of a region again, for a reload or a new start.</summary>

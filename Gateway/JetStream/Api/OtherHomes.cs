@@ -12,7 +12,7 @@ internal sealed class OtherHomes : IOtherHomes
 {
     private const string Verb = "JS_MOVE";
 
-    /// <summary>Enough for a page of messages on a slow line. A line that is dead ends the call earlier.</summary>
+    /// <summary>Enough for a page of messages on a slow connection. A connection that is dead ends the call earlier.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly SuperCluster? _cluster;

@@ -2,8 +2,8 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>
 /// Chooses the <c>max_ack_pending</c> of a consumer whose acks are the answers to its flow control. nats-server asks for one only at that limit, and after a
-/// cut it sends all unacknowledged messages again. A line that never lasts for a whole window would bring the same messages for ever, so the window shrinks
-/// to what the line carries, and grows again once the line holds.
+/// cut it sends all unacknowledged messages again. A connection that never lasts for a whole window would bring the same messages for ever, so the window
+/// shrinks to what the connection carries, and grows again once the connection holds.
 /// </summary>
 internal sealed class AckWindow
 {

@@ -60,7 +60,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     }
 
     /// <summary>Describes the origin; null where the request is not imported or not permitted, since nats-server needs only those about consumers.</summary>
-    /// <param name="isExpected">Whether the origin has answered before, so that a silence is the line's.</param>
+    /// <param name="isExpected">Whether the origin has answered before, so that a silence is the connection's.</param>
     /// <param name="end">Ends the wait.</param>
     /// <exception cref="IOException">The origin refuses, or an expected answer does not come.</exception>
     public async Task<RemoteStream?> TryInspectAsync(bool isExpected, CancellationToken end)

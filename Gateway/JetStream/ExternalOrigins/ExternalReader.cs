@@ -14,7 +14,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     /// <summary>
     /// A consumer is given up if not even that is answered for so long. The limit grows if the request for the next one times out too, because then a large
-    /// message, or the messages of another copy, may be filling a slow line.
+    /// message, or the messages of another copy, may be filling a slow connection.
     /// </summary>
     private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(15);
 
@@ -179,7 +179,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
             : throw new IOException(unheard ?? "the origin gets no answers to its flow control on $JS.FC.>");
     }
 
-    /// <summary>Ends a silent session, unless the silence may be that of a slow line.</summary>
+    /// <summary>Ends a silent session, unless the silence may be that of a slow connection.</summary>
     private async Task CheckAsync(PushSession session, CancellationToken end)
     {
         var silence = api.Time.GetElapsedTime(_heard);

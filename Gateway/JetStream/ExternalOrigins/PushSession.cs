@@ -65,7 +65,7 @@ internal sealed class PushSession(RemoteApi api, string stream, RemoteConsumer c
         }
     }
 
-    /// <summary>Whether the consumer is still there; null without an answer, which on a slow line waits behind the messages.</summary>
+    /// <summary>Whether the consumer is still there; null without an answer, which on a slow connection waits behind the messages.</summary>
     public async Task<bool?> ExistsAsync(CancellationToken end)
     {
         try

@@ -6,13 +6,13 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
 /// <summary>Calls and messages to the clusters that share their JetStream with this one. Any thread.</summary>
-/// <param name="mesh">The lines to all other clusters.</param>
+/// <param name="mesh">The connections to all other clusters.</param>
 /// <param name="isServing">Whether this server can answer calls.</param>
-/// <param name="settings">Has the limit for the bytes that may wait for a line.</param>
+/// <param name="settings">Has the limit for the bytes that may wait for a connection.</param>
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, CurrentSettings settings, TimeProvider time)
 {
-    /// <summary>How long a client waits for a full line after each read.</summary>
+    /// <summary>How long a client waits for a full connection after each read.</summary>
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(1);
 
     /// <summary>The clusters that can be called, nearest first.</summary>
@@ -49,34 +49,34 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
             ? handler(cluster, body)
             : Task.FromException<byte[]>(new IOException("JetStream is not available at this server")));
 
-    /// <summary>Queues a message for a cluster, whatever its interest; false if it is out of reach, or its line is full.</summary>
+    /// <summary>Queues a message for a cluster, whatever its interest; false if it is out of reach, or its connection is full.</summary>
     public bool TrySend(string cluster, InternalPublishers account, in PublishedMessage message, ReadOnlySpan<byte> address)
     {
-        if (mesh.Find(cluster) is not { Terms.SharesJetStream: true } line)
+        if (mesh.Find(cluster) is not { Terms.SharesJetStream: true } connection)
         {
             return false;
         }
 
         var publisher = account.Rent();
-        var isQueued = publisher.SendTo(line, message, address).ReceiverCount > 0;
+        var isQueued = publisher.SendTo(connection, message, address).ReceiverCount > 0;
         publisher.FlushSoon();
         account.Return(publisher);
         return isQueued;
     }
 
-    /// <summary>Reads a publisher more slowly while the line to a cluster is filling up, before that refuses messages. On its read loop only.</summary>
+    /// <summary>Reads a publisher more slowly while the connection to a cluster is filling up, before that refuses messages. On its read loop only.</summary>
     public void HoldBack(IPublisher publisher, string cluster)
     {
         var room = settings.Options.MaxPendingBytes / 4;
-        if (mesh.Find(cluster) is { } line && line.PendingBytes > room && publisher.ReadControl is { } reader)
+        if (mesh.Find(cluster) is { } connection && connection.PendingBytes > room && publisher.ReadControl is { } reader)
         {
-            reader.Hold(DrainAsync(line, room), LongestHold);
+            reader.Hold(DrainAsync(connection, room), LongestHold);
         }
     }
 
-    private async Task DrainAsync(Connection line, long room)
+    private async Task DrainAsync(Connection connection, long room)
     {
         using var deadline = new CancellationTokenSource(LongestHold, time);
-        await line.WaitUntilDrainedAsync(room, deadline.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await connection.WaitUntilDrainedAsync(room, deadline.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -17,7 +17,7 @@ internal sealed partial class ListExchange
     /// <summary>Tries of one comparison, of which each but the last has lost to another server of this cluster.</summary>
     private const int MaxTries = 8;
 
-    /// <summary>Long enough for a large list on a slow line. A line that is dead ends the call earlier.</summary>
+    /// <summary>Long enough for a large list on a slow connection. A connection that is dead ends the call earlier.</summary>
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>With the wait for a claim, less than the five seconds that clients wait for an answer.</summary>

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Logins;
 /// <summary>An immutable snapshot of the server's options and the objects built from them. Replaced as a whole.</summary>
 public sealed record GatewaySettings
 {
-    /// <summary>TLS for the lines to those clusters that have a block of their own.</summary>
+    /// <summary>TLS for the connections to those clusters that have a block of their own.</summary>
     private readonly Dictionary<string, TlsHandshake> _clusterTls;
 
     private GatewaySettings(GatewayOptions options, ClientAuthenticators authenticators, OperatorAccounts? accounts = null)
@@ -26,7 +26,7 @@ public sealed record GatewaySettings
         // Certificates name the servers of other clusters as they name those on routes: by the user, or by a configured host.
         var others = options.SuperCluster;
         var known = new ClusterOptions { User = others.User, Routes = [.. others.Clusters.SelectMany(static other => other.Urls)] };
-        SuperClusterTls = others is { IsUsed: true, Tls: { } lines } ? new TlsHandshake(lines with { VerifyClients = true }, known, options.Ocsp) : null;
+        SuperClusterTls = others is { IsUsed: true, Tls: { } tlss } ? new TlsHandshake(tlss with { VerifyClients = true }, known, options.Ocsp) : null;
         _clusterTls = others.Clusters.Where(other => others.IsUsed && other.Tls is not null)
             .ToDictionary(static other => other.Name, other => new TlsHandshake(other.Tls!, known, options.Ocsp), StringComparer.Ordinal);
     }
@@ -103,7 +103,7 @@ public sealed record GatewaySettings
             Version = Version + 1,
         };
 
-    /// <summary>TLS for the line to a cluster; null for no encryption.</summary>
+    /// <summary>TLS for the connection to a cluster; null for no encryption.</summary>
     internal TlsHandshake? FindClusterTls(string cluster) => _clusterTls.GetValueOrDefault(cluster) ?? SuperClusterTls;
 
     /// <summary>A copy of these settings with new operator accounts.</summary>

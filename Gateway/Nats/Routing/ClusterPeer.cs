@@ -8,16 +8,16 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
-/// A line to another cluster of the super-cluster, as the dispatcher and the announcement of interest see it. The server that has dialed sends messages over
-/// it, and the other one interest.
+/// A connection to another cluster of the super-cluster, as the dispatcher and the announcement of interest see it. The server that has dialed sends messages
+/// over it, and the other one interest.
 /// </summary>
 public abstract class ClusterPeer : PacedPeer
 {
     private long _distanceTicks = long.MaxValue;
 
     private protected ClusterPeer(
-        ConnectionId id, PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics, ClusterTerms terms)
-        : base(ConnectionKind.SuperCluster, id, line, outbound, router, statistics)
+        ConnectionId id, PacedTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics, ClusterTerms terms)
+        : base(ConnectionKind.SuperCluster, id, transport, outbound, router, statistics)
     {
         (Terms, ClusterHash) = (terms, ReplyWays.Hash(terms.Cluster));
         (TakesHeaders, TakesTraces) = (terms.TakesHeaders, terms is { TakesHeaders: true, TakesTraces: true });
@@ -26,7 +26,7 @@ public abstract class ClusterPeer : PacedPeer
     /// <summary>The server at the other end.</summary>
     public ClusterTerms Terms { get; }
 
-    /// <summary>The beginning of the queue group in which a message carries an address. Interest in such a group crosses no line.</summary>
+    /// <summary>The beginning of the queue group in which a message carries an address. Interest in such a group crosses no connection.</summary>
     internal static ReadOnlySpan<byte> AddressPrefix => "$JS.HOME."u8;
 
     /// <summary>The queue group of <see cref="InterestScope.NearestOfDomain"/>.</summary>
@@ -63,7 +63,7 @@ public abstract class ClusterPeer : PacedPeer
 /// <summary>The outcome of the handshake with a server of another cluster.</summary>
 public sealed record ClusterTerms
 {
-    /// <summary>Subjects that the servers of one cluster use among themselves, and those that no line takes from a publisher.</summary>
+    /// <summary>Subjects that the servers of one cluster use among themselves, and those that no connection takes from a publisher.</summary>
     private static readonly string[] NeverSent = ["_STAN.peers.>", "_GR_.>", "$GR.>"];
 
     public required string Cluster { get; init; }

@@ -43,7 +43,7 @@ internal readonly struct LocalSource : IMessageSource
 
     public bool Reaches(QueueGroupMatch group) => true;
 
-    public bool Reaches(InternalSubscription subscription) => !subscription.IsOfLines;
+    public bool Reaches(InternalSubscription subscription) => !subscription.IsForOtherClusters;
 }
 
 /// <summary>A leaf connection whose message this server has mapped to another subject. It goes on like a client's, but not back.</summary>
@@ -61,7 +61,7 @@ internal readonly struct MappedLeafSource(Peer sender) : IMessageSource
 
     public bool Reaches(QueueGroupMatch group) => true;
 
-    public bool Reaches(InternalSubscription subscription) => !subscription.IsOfLines;
+    public bool Reaches(InternalSubscription subscription) => !subscription.IsForOtherClusters;
 }
 
 /// <summary>Another server.</summary>

@@ -57,16 +57,16 @@ public sealed class InternalPublisher
 
     /// <summary>
     /// Queues a message for one other Bayou cluster, where it reaches no subscription but the receiver of that address, which is one word. It has no receiver
-    /// if the line is full or closed. Call <see cref="Flush"/> afterwards.
+    /// if the connection is full or closed. Call <see cref="Flush"/> afterwards.
     /// </summary>
-    public PublishOutcome SendTo(ClusterPeer line, in PublishedMessage message, ReadOnlySpan<byte> address)
+    public PublishOutcome SendTo(ClusterPeer connection, in PublishedMessage message, ReadOnlySpan<byte> address)
     {
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         var length = ClusterPeer.AddressPrefix.Length + address.Length;
         var group = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
         ClusterPeer.AddressPrefix.CopyTo(group);
         address.CopyTo(group[^address.Length..]);
-        return line.Admits(message) ? _dispatcher.SendTo(line, Measure(message, digits), group) : default;
+        return connection.Admits(message) ? _dispatcher.SendTo(connection, Measure(message, digits), group) : default;
     }
 
     /// <summary>Whether a message to this subject would go to another server.</summary>

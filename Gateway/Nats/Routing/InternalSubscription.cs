@@ -24,7 +24,7 @@ public sealed class InternalSubscription : Subscription
     public InterestScope Scope { get; }
 
     /// <summary>Whether it takes no message but those that come from other clusters.</summary>
-    internal bool IsOfLines => Scope is InterestScope.LinesAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
+    internal bool IsForOtherClusters => Scope is InterestScope.LinesAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
 
     /// <summary>Whether it also gets what its account imports as streams. Only for one that <see cref="SubjectRouter.Replace"/> adds.</summary>
     public bool TakesImports { get; init; }

@@ -28,7 +28,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], InterestTable> _accounts = new(Utf8KeyComparer.Instance);
 
-    /// <summary>The peers that hear of all accounts: routes, and the lines that other clusters have dialed.</summary>
+    /// <summary>The peers that hear of all accounts: routes, and the connections that other clusters have dialed.</summary>
     private readonly List<Peer> _routes = [];
 
     private readonly Dictionary<byte[], List<Peer>> _leaves = new(Utf8KeyComparer.Instance);

@@ -9,7 +9,7 @@ internal sealed partial class MessageDispatcher
     /// <summary>Room for a reply subject with its way in front.</summary>
     private byte[] _way = [];
 
-    /// <summary>Queues a message for one line or route, whatever interest it has.</summary>
+    /// <summary>Queues a message for one connection or route, whatever interest it has.</summary>
     public PublishOutcome SendTo(Peer peer, in PublishedMessage message, scoped ReadOnlySpan<byte> queueGroups)
     {
         Span<byte> digits = stackalloc byte[MaxSizeDigits];
@@ -33,9 +33,9 @@ internal sealed partial class MessageDispatcher
         var plain = message.Subject[ReplyWays.PrefixBytes..];
         if (sender is LeafPeer)
         {
-            if (ways.FindLine(message.Subject) is { } line && !line.Fence.KeptIn.Match(plain))
+            if (ways.FindConnection(message.Subject) is { } connection && !connection.Fence.KeptIn.Match(plain))
             {
-                SendTo(line, message, queueGroups: default);
+                SendTo(connection, message, queueGroups: default);
             }
 
             return;
@@ -69,9 +69,9 @@ internal sealed partial class MessageDispatcher
         var (nearest, shortest) = ((PeerSubscription?)null, TimeSpan.MaxValue);
         foreach (var remote in remotes)
         {
-            if (remote.Peer is ClusterPeer { IsClosed: false } line && line.Distance <= shortest && source.Reaches(line))
+            if (remote.Peer is ClusterPeer { IsClosed: false } connection && connection.Distance <= shortest && source.Reaches(connection))
             {
-                (nearest, shortest) = (remote, line.Distance);
+                (nearest, shortest) = (remote, connection.Distance);
             }
         }
 
@@ -80,30 +80,30 @@ internal sealed partial class MessageDispatcher
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RelayToCluster(
-        ClusterPeer line, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        ClusterPeer connection, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
-        if (line.Admits(message))
+        if (connection.Admits(message))
         {
-            var encoder = new RouteEncoder(_account, queueGroups, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && line.TakesHeaders);
+            var encoder = new RouteEncoder(_account, queueGroups, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && connection.TakesHeaders);
             var result = message.ReplyTo.IsEmpty || !NeedsWay(message.ReplyTo)
-                ? line.Outbound.Append(message, ref encoder)
-                : AppendWithWay(line, message, ref encoder);
+                ? connection.Outbound.Append(message, ref encoder)
+                : AppendWithWay(connection, message, ref encoder);
             if (result == AppendResult.Refused)
             {
                 return;
             }
 
-            line.Trace?.OnRelayed(_account, message, queueGroups, plainSizeDigits, encoder.WithHeaders);
-            Settle(line, result);
+            connection.Trace?.OnRelayed(_account, message, queueGroups, plainSizeDigits, encoder.WithHeaders);
+            Settle(connection, result);
         }
 
-        tally.Add(line, message);
+        tally.Add(connection, message);
     }
 
     private bool NeedsWay(ReadOnlySpan<byte> replyTo) => _router.Ways!.IsYoung(_router.LastSubscribed) && _router.Ways.IsYoung(Match(replyTo).Since);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private AppendResult AppendWithWay(ClusterPeer line, in PublishedMessage message, scoped ref RouteEncoder encoder)
+    private AppendResult AppendWithWay(ClusterPeer connection, in PublishedMessage message, scoped ref RouteEncoder encoder)
     {
         var length = ReplyWays.PrefixBytes + message.ReplyTo.Length;
         if (_way.Length < length)
@@ -113,7 +113,7 @@ internal sealed partial class MessageDispatcher
         }
 
         message.ReplyTo.CopyTo(_way.AsSpan(ReplyWays.PrefixBytes));
-        return line.Outbound.Append(message with { ReplyTo = _way.AsSpan(0, length) }, ref encoder);
+        return connection.Outbound.Append(message with { ReplyTo = _way.AsSpan(0, length) }, ref encoder);
     }
 
     /// <summary>Passes a request on with the way of its reply, which the next server remembers for its own responders.</summary>

@@ -3,7 +3,9 @@ using Bayou.Gateway.Transports;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>A peer whose line may be long or slow. It stays connected while it shows signs of life, and loses the messages that find its line full.</summary>
+/// <summary>
+/// A peer whose connection may be long or slow. It stays connected while it shows signs of life, and loses the messages that find its connection full.
+/// </summary>
 public abstract class PacedPeer : Peer
 {
     /// <summary>Time for the last bytes of a connection that ends.</summary>
@@ -13,34 +15,34 @@ public abstract class PacedPeer : Peer
     private long _reportedDrops;
 
     private protected PacedPeer(
-        ConnectionKind kind, ConnectionId id, PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
-        : base(kind, id, line, outbound, router, statistics) => (Line, FeedsPeers) = (line, true);
+        ConnectionKind kind, ConnectionId id, PacedTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
+        : base(kind, id, transport, outbound, router, statistics) => (Transport, FeedsPeers) = (transport, true);
 
-    internal PacedTransport Line { get; }
+    internal PacedTransport Transport { get; }
 
-    /// <summary>Bytes that may wait for the line. Further messages are dropped, and the connection stays.</summary>
+    /// <summary>Bytes that may wait for the connection. Further messages are dropped, and the connection stays.</summary>
     internal long MaxPendingBytes { get; init; }
 
     /// <summary>The largest message that the other server takes. It would close the connection for a larger one.</summary>
     internal int MaxPayloadBytes { get; set; } = int.MaxValue;
 
-    /// <summary>Messages that were not sent, because the line was full or they were too large.</summary>
+    /// <summary>Messages that were not sent, because the connection was full or they were too large.</summary>
     internal long DroppedCount => Interlocked.Read(ref _droppedCount);
 
     /// <summary>Whether publishers must not wait for this connection, which is filling up and too slow to catch up soon.</summary>
-    internal bool IsLeftBehind => PendingBytes > MaxPendingBytes / 2 && Line.IsSlow;
+    internal bool IsLeftBehind => PendingBytes > MaxPendingBytes / 2 && Transport.IsSlow;
 
-    /// <summary>When a byte last arrived, or the full line took more, by the monotonic clock.</summary>
-    internal TimeSpan LastSignOfLife => new[] { Statistics.LastHeard, Statistics.HeldUntil ?? default, Line.LastProgress }.Max();
+    /// <summary>When a byte last arrived, or the full connection took more, by the monotonic clock.</summary>
+    internal TimeSpan LastSignOfLife => new[] { Statistics.LastHeard, Statistics.HeldUntil ?? default, Transport.LastProgress }.Max();
 
-    /// <summary>Creates the line and the queue of such a peer.</summary>
-    internal static (PacedTransport Line, OutboundQueue Outbound) Open(IConnectionTransport transport, ConnectionServices services)
+    /// <summary>Creates the connection and the queue of such a peer.</summary>
+    internal static (PacedTransport Transport, OutboundQueue Outbound) Open(IConnectionTransport transport, ConnectionServices services)
     {
         var (options, time) = (services.Options, services.Time);
-        var line = new PacedTransport(transport, options.MaxPendingBytes / options.WriteDeadline.TotalSeconds, time);
-        // No write has a deadline: a line is dead when it shows no sign of life. Beyond the limit for messages there is room for interest and PINGs.
+        var paced = new PacedTransport(transport, options.MaxPendingBytes / options.WriteDeadline.TotalSeconds, time);
+        // No write has a deadline: a connection is dead when it shows no sign of life. Beyond the limit for messages there is room for interest and PINGs.
         var room = 3 * Math.Min(options.MaxPendingBytes, long.MaxValue / 4) + PacedTransport.PieceBytes;
-        return (line, new OutboundQueue(line, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), room, time));
+        return (paced, new OutboundQueue(paced, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), room, time));
     }
 
     /// <summary>Whether a message can be queued; counts it as dropped if not.</summary>
@@ -69,7 +71,7 @@ public abstract class PacedPeer : Peer
         {
             Dispatcher.Append(this, ServerWriter.Pong);
         }
-        else if (Line.OwePong())
+        else if (Transport.OwePong())
         {
             // The bytes that wait may be the last ones, and already on their way.
             Ping();
@@ -90,7 +92,7 @@ public abstract class PacedPeer : Peer
         return true;
     }
 
-    /// <summary>As <see cref="Connection.EndAsync"/>, but a line that takes no more bytes is cut.</summary>
+    /// <summary>As <see cref="Connection.EndAsync"/>, but a connection that takes no more bytes is cut.</summary>
     internal async Task EndSoonAsync(Task writing, TimeProvider time)
     {
         var ending = EndAsync(writing, LastWrites, time);

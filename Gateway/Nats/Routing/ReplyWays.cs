@@ -26,7 +26,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     private readonly Lock _gate = new();
     private readonly Dictionary<(SubjectRouter Router, Interest Subject), ReplyWay> _known = [];
     private readonly Queue<(SubjectRouter Router, InternalSubscription StandIn, int Since)> _oldestFirst = new();
-    private volatile ClusterPeer[] _lines = [];
+    private volatile ClusterPeer[] _connections = [];
     private volatile Peer[] _routes = [];
 
     /// <summary>The way to this server.</summary>
@@ -35,11 +35,11 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     /// <summary>The time for <see cref="Subscription.Since"/>; never 0.</summary>
     public int Now => 1 + (int)(time.GetElapsedTime(_start).TotalSeconds * StampsPerSecond);
 
-    /// <summary>The outbound lines to the clusters in reach.</summary>
-    public ClusterPeer[] Lines
+    /// <summary>The outbound connections to the clusters in reach.</summary>
+    public ClusterPeer[] Connections
     {
-        get => _lines;
-        set => _lines = value;
+        get => _connections;
+        set => _connections = value;
     }
 
     /// <summary>The routes to the other servers of the cluster.</summary>
@@ -63,14 +63,14 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     /// <summary>Whether a way leads to this cluster.</summary>
     public bool LeadsHere(ReadOnlySpan<byte> way) => ClusterOf(way).SequenceEqual(ClusterOf(Prefix));
 
-    /// <summary>Finds the line to the cluster at the end of a way; null if that is out of reach, or is this one.</summary>
-    public ClusterPeer? FindLine(ReadOnlySpan<byte> way)
+    /// <summary>Finds the connection to the cluster at the end of a way; null if that is out of reach, or is this one.</summary>
+    public ClusterPeer? FindConnection(ReadOnlySpan<byte> way)
     {
-        foreach (var line in _lines)
+        foreach (var connection in _connections)
         {
-            if (ClusterOf(way).SequenceEqual(line.ClusterHash))
+            if (ClusterOf(way).SequenceEqual(connection.ClusterHash))
             {
-                return line;
+                return connection;
             }
         }
 
@@ -96,8 +96,8 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     {
         var router = dispatcher.Router;
         var plain = way[PrefixBytes..];
-        if (FindLine(way) is not { } line || !SubjectRules.IsValidLiteral(plain) || !PeerSubscriptions.IsShallow(plain) || line.Fence.KeptIn.Match(plain)
-            || HasArrived(line, router.Account, plain))
+        if (FindConnection(way) is not { } connection || !SubjectRules.IsValidLiteral(plain) || !PeerSubscriptions.IsShallow(plain)
+            || connection.Fence.KeptIn.Match(plain) || HasArrived(connection, router.Account, plain))
         {
             return;
         }
@@ -107,7 +107,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
         {
             if (!_known.TryGetValue((router, key), out var known))
             {
-                _known[(router, key)] = known = new ReplyWay(line, way.ToArray());
+                _known[(router, key)] = known = new ReplyWay(connection, way.ToArray());
                 var standIn = new InternalSubscription(key.Subject, known, InterestScope.Local);
                 _oldestFirst.Enqueue((router, standIn, Now));
                 router.Tree.Insert(standIn);
@@ -134,17 +134,17 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
 
     private static ReadOnlySpan<byte> ClusterOf(ReadOnlySpan<byte> way) => way.Slice("_GR_."u8.Length, HashBytes);
 
-    /// <summary>Whether a line has interest in a subject, or in the inbox that it belongs to. Wider patterns are those of observers.</summary>
-    private static bool HasArrived(ClusterPeer line, byte[] account, ReadOnlySpan<byte> subject)
+    /// <summary>Whether a connection has interest in a subject, or in the inbox that it belongs to. Wider patterns are those of observers.</summary>
+    private static bool HasArrived(ClusterPeer connection, byte[] account, ReadOnlySpan<byte> subject)
     {
         var inbox = subject[..(subject.LastIndexOf(SubjectRules.Separator) + 1)];
-        return line.Subscriptions.Contains(account, subject) || (inbox.Count(SubjectRules.Separator) > 1
-            && (line.Subscriptions.Contains(account, [.. inbox, (byte)'*']) || line.Subscriptions.Contains(account, [.. inbox, (byte)'>'])));
+        return connection.Subscriptions.Contains(account, subject) || (inbox.Count(SubjectRules.Separator) > 1
+            && (connection.Subscriptions.Contains(account, [.. inbox, (byte)'*']) || connection.Subscriptions.Contains(account, [.. inbox, (byte)'>'])));
     }
 }
 
 /// <summary>Sends the answers to one request to the requester's server.</summary>
-internal sealed class ReplyWay(ClusterPeer line, byte[] way) : IForwarder
+internal sealed class ReplyWay(ClusterPeer connection, byte[] way) : IForwarder
 {
     /// <summary>Limit on the requests with one reply subject whose responders are remembered. The answers to further ones go by interest.</summary>
     private const int MaxRequests = 16;
@@ -180,5 +180,5 @@ internal sealed class ReplyWay(ClusterPeer line, byte[] way) : IForwarder
     }
 
     public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) =>
-        Takes(message.Publisher) ? dispatcher.SendTo(line, message.As(way), queueGroups: default) : default;
+        Takes(message.Publisher) ? dispatcher.SendTo(connection, message.As(way), queueGroups: default) : default;
 }

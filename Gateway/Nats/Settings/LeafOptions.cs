@@ -33,7 +33,7 @@ public sealed record LeafOptions
     /// <summary>Whether all leaves must come through a trusted proxy (<c>proxy_required</c>). Default false.</summary>
     public bool IsProxyRequired { get; init; }
 
-    /// <summary>Time that a leaf has to log in. Default 10 seconds, since its line may be slow.</summary>
+    /// <summary>Time that a leaf has to log in. Default 10 seconds, since its connection may be slow.</summary>
     public TimeSpan AuthTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The oldest version of nats-server that is accepted (<c>min_version</c>); null for any.</summary>
@@ -211,7 +211,7 @@ public enum LeafCompression
     /// <summary>Compresses if the other side asks for it.</summary>
     Accept,
 
-    /// <summary>Compresses while the round trip is longer than that of a local network, or the line is slow.</summary>
+    /// <summary>Compresses while the round trip is longer than that of a local network, or the connection is slow.</summary>
     Auto,
 
     /// <summary>Sends the format's frames without compressing them.</summary>

@@ -29,7 +29,7 @@ public sealed record SuperClusterOptions
     /// <summary>Password of <see cref="User"/>, plain or bcrypt.</summary>
     public string? Password { get; init; }
 
-    /// <summary>Time that a server has to log in, and to greet this one. Default 5 seconds, since its line may be long.</summary>
+    /// <summary>Time that a server has to log in, and to greet this one. Default 5 seconds, since its connection may be long.</summary>
     public TimeSpan AuthTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>TLS in both directions; null for no encryption. The handshake comes first, and both sides show a certificate.</summary>

@@ -7,17 +7,17 @@ using Bayou.Records.Network;
 namespace Bayou.Gateway.Transports;
 
 /// <summary>
-/// A connection whose line may be very slow. It writes in pieces to see that the line makes progress and how fast, and lets a PONG overtake what waits: behind
-/// hours of messages the other server would take this one for dead.
+/// A connection whose connection may be very slow. It writes in pieces to see that the connection makes progress and how fast, and lets a PONG overtake what
+/// waits: behind hours of messages the other server would take this one for dead.
 /// </summary>
 /// <param name="inner">The connection.</param>
-/// <param name="bytesPerSecond">The speed below which the line counts as slow.</param>
+/// <param name="bytesPerSecond">The speed below which the connection counts as slow.</param>
 /// <param name="time">The clock.</param>
 internal sealed class PacedTransport(IConnectionTransport inner, double bytesPerSecond, TimeProvider time) : IConnectionTransport
 {
     public const int PieceBytes = 64 * 1024;
 
-    /// <summary>Delay that a fast line may have, such as a pause of the process at its other end.</summary>
+    /// <summary>Delay that a fast connection may have, such as a pause of the process at its other end.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(1);
 
     private int _owedPongs;
@@ -28,7 +28,7 @@ internal sealed class PacedTransport(IConnectionTransport inner, double bytesPer
 
     public PipeReader Input => inner.Input;
 
-    /// <summary>When the line last took bytes that had to wait, by the monotonic clock. Only a live receiver makes room for them.</summary>
+    /// <summary>When the connection last took bytes that had to wait, by the monotonic clock. Only a live receiver makes room for them.</summary>
     public TimeSpan LastProgress { get; private set; }
 
     /// <summary>Whether the writes have fallen behind the speed that is expected. Any thread.</summary>

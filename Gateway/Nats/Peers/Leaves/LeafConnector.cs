@@ -11,14 +11,14 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
-/// <summary>Opens the line to one server of a remote: TCP or a proxy's tunnel, TLS, a WebSocket, up to that server's greeting.</summary>
+/// <summary>Opens the connection to one server of a remote: TCP or a proxy's tunnel, TLS, a WebSocket, up to that server's greeting.</summary>
 internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, PeerConnector connector, TimeProvider time)
 {
     private const int KeyBytes = 16;
 
     /// <summary>Connects to a server. <paramref name="tlsName"/> is the name that its certificate must have.</summary>
     /// <exception cref="IOException">The server cannot be reached, or is no port for leaves; the message says why.</exception>
-    public Task<LeafLine> ConnectAsync(LeafUrl url, string tlsName, CancellationToken stopping) => connector.CallAsync(
+    public Task<OpenedLeaf> ConnectAsync(LeafUrl url, string tlsName, CancellationToken stopping) => connector.CallAsync(
         async call =>
         {
             call.LimitTo(remote.Proxy?.Timeout ?? dialTimeout);
@@ -79,7 +79,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
     private static Task SecureAsync(PeerCall call, TlsOptions? options, string name) =>
         call.SecureAsync(new TlsHandshake(options ?? new TlsOptions()).Call(name));
 
-    private async Task<LeafLine> OpenAsync(PeerCall call, LeafUrl url, string tlsName)
+    private async Task<OpenedLeaf> OpenAsync(PeerCall call, LeafUrl url, string tlsName)
     {
         var isFirst = remote.Tls?.HandshakeFirst is not null;
         if (isFirst)
@@ -97,10 +97,10 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
             throw new IOException("it does not encrypt, and the remote has tls or a URL that asks for it");
         }
 
-        return new LeafLine(call.Finish(), webSocket: null) { Greeting = greeting };
+        return new OpenedLeaf(call.Finish(), webSocket: null) { Greeting = greeting };
     }
 
-    private async Task<LeafLine> OpenWebSocketAsync(PeerCall call, LeafUrl url, string tlsName)
+    private async Task<OpenedLeaf> OpenWebSocketAsync(PeerCall call, LeafUrl url, string tlsName)
     {
         const string Deflate = "permessage-deflate";
         if (url.IsEncrypted || remote.Tls is not null)
@@ -123,12 +123,12 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
             KeepAliveInterval = Timeout.InfiniteTimeSpan,
             DangerousDeflateOptions = isCompressed ? new() { ClientContextTakeover = false, ServerContextTakeover = false } : null,
         });
-        return new LeafLine(dialed, new WebSocketTransport(dialed, webSocket, new ConnectOptions(), time));
+        return new OpenedLeaf(dialed, new WebSocketTransport(dialed, webSocket, new ConnectOptions(), time));
     }
 }
 
-/// <summary>An open line to a server of a remote.</summary>
-internal sealed class LeafLine(DialedTransport dialed, WebSocketTransport? webSocket) : IAsyncDisposable
+/// <summary>An open connection to a server of a remote.</summary>
+internal sealed class OpenedLeaf(DialedTransport dialed, WebSocketTransport? webSocket) : IAsyncDisposable
 {
     private readonly Task _receiving = webSocket?.ReceiveAsync() ?? Task.CompletedTask;
 

@@ -85,10 +85,10 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         }
 
         var account = FindAccount() ?? throw new IOException($"this server does not know the account {remote.Account}");
-        var lines = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, connector, Peers.Time);
-        await using var line = await lines.ConnectAsync(url, TlsNameOf(url), stopping);
-        await using var handshake = new LeafHandshake(line.Transport, Peers.Time);
-        var (greeting, welcome) = await LogInAsync(line, handshake, url, account, stopping);
+        var dialing = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, connector, Peers.Time);
+        await using var opened = await dialing.ConnectAsync(url, TlsNameOf(url), stopping);
+        await using var handshake = new LeafHandshake(opened.Transport, Peers.Time);
+        var (greeting, welcome) = await LogInAsync(opened, handshake, url, account, stopping);
         var terms = TermsOf(account, greeting, welcome);
         if (!account.TryEnterLeaf())
         {
@@ -114,11 +114,11 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
 
     /// <summary>Returns the other server's greeting, and its answer to the login.</summary>
     private async Task<(LeafInfo Greeting, LeafInfo Welcome)> LogInAsync(
-        LeafLine line, LeafHandshake handshake, LeafUrl url, Account account, CancellationToken stopping)
+        OpenedLeaf opened, LeafHandshake handshake, LeafUrl url, Account account, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(TimerRange.Fit(remote.HandshakeTimeout), Peers.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
-        var greeting = line.Greeting ?? await handshake.ReadInfoAsync(either.Token);
+        var greeting = opened.Greeting ?? await handshake.ReadInfoAsync(either.Token);
         if (greeting is { ClientId: 0 } or { LeafnodeUrls: null })
         {
             throw new IOException("attempted to connect to wrong port: the server accepts leaves at the port of its leafnodes block");

@@ -39,8 +39,8 @@ internal sealed partial class LeafSession : IDisposable
     {
         (Services, _registry, Mark) = (services.Peers, services.Registry, services.Description.MarkOf(terms.Account));
         var (options, time) = (Services.Options, Services.Time);
-        var (line, outbound) = PacedPeer.Open(handshake.Transport, Services);
-        Leaf = new LeafConnection(id, line, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
+        var (transport, outbound) = PacedPeer.Open(handshake.Transport, Services);
+        Leaf = new LeafConnection(id, transport, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
         {
             Subjects = terms.ToRules(options, services.Description.Streaming, hasDialed: login is null),
             ServiceGroup = terms.IsHub ? services.Description.ServiceGroup : null,
@@ -51,7 +51,7 @@ internal sealed partial class LeafSession : IDisposable
             OwnCluster = services.Description.Cluster,
         };
         Leaf.Trace = Services.CreateTrace(Leaf);
-        Reader = Leaf.Reader = new ConnectionReader(Leaf, line, CreateParser(), Services);
+        Reader = Leaf.Reader = new ConnectionReader(Leaf, transport, CreateParser(), Services);
         _choosesCompression = (remote?.Compression ?? options.Leaves.Compression) == LeafCompression.Auto;
         _timer = time.CreateTimer(static state => ((LeafSession)state!).Watch(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -152,7 +152,7 @@ internal sealed partial class LeafSession : IDisposable
 
     private static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Closes a dead connection, and pings a live one. Any byte that arrives is a sign of life, and so is a full line that takes more.</summary>
+    /// <summary>Closes a dead connection, and pings a live one. Any byte that arrives is a sign of life, and so is a full connection that takes more.</summary>
     private void Watch()
     {
         var (now, interval) = (Moment.ReadMonotonic(Services.Time), PingInterval);
@@ -181,13 +181,15 @@ internal sealed partial class LeafSession : IDisposable
         }
     }
 
-    /// <summary>Compresses on a line that is long or slow. The shortest round trip counts, since the PING of a busy local line is late too.</summary>
+    /// <summary>
+    /// Compresses on a connection that is long or slow. The shortest round trip counts, since the PING of a busy local connection is late too.
+    /// </summary>
     private void ChooseCompression()
     {
         if (_choosesCompression)
         {
             _shortestRoundTrip = TimeSpan.FromTicks(Math.Min(_shortestRoundTrip.Ticks, Leaf.Statistics.RoundTripTime.Ticks));
-            Leaf.Compressor?.Compresses = _shortestRoundTrip > LocalRoundTrip || Leaf.Line.IsSlow;
+            Leaf.Compressor?.Compresses = _shortestRoundTrip > LocalRoundTrip || Leaf.Transport.IsSlow;
         }
     }
 

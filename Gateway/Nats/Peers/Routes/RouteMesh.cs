@@ -135,7 +135,7 @@ public sealed partial class RouteMesh : IClusterName
     /// <summary>Raised with the URL of a discovered server that is to be dialed.</summary>
     internal event Action<RouteUrl>? ServerHeardOf;
 
-    /// <summary>Raised with the name and the addresses of another cluster, to which a server of this one has a line.</summary>
+    /// <summary>Raised with the name and the addresses of another cluster, to which a server of this one has a connection.</summary>
     internal event Action<string, IReadOnlyList<string>?>? ClusterHeardOf;
 
     /// <summary>Raised after a reload, which may have changed the routes of the <see cref="Options"/>.</summary>

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// <summary>Handlers for the operations of a server of another cluster.</summary>
 internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommandHandler
 {
-    private ClusterConnection Line => session.Line;
+    private ClusterConnection Connection => session.Connection;
 
     public bool IsConnectRequired => false;
 
@@ -36,29 +36,29 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
 
     public ProtocolError OnPing()
     {
-        Line.AnswerPing();
+        Connection.AnswerPing();
         return ProtocolError.None;
     }
 
     public ProtocolError OnPong()
     {
-        Line.RoundTrips.OnPong();
+        Connection.RoundTrips.OnPong();
         return ProtocolError.None;
     }
 
     public ProtocolError OnInterest(
         ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
     {
-        if (!Line.IsOutbound)
+        if (!Connection.IsOutbound)
         {
             return ProtocolError.BadArguments;
         }
 
         session.Reader.NoteChange();
-        if (SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !Line.Fence.KeptIn.Cover(subject)
+        if (SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !Connection.Fence.KeptIn.Cover(subject)
             && !queueGroup.StartsWith(ClusterPeer.AddressPrefix))
         {
-            Line.Subscriptions.Set(session.Peers.Accounts.GetOrAdd(account).Router, subject, queueGroup, weight: queueGroup.IsEmpty ? 0 : 1);
+            Connection.Subscriptions.Set(session.Peers.Accounts.GetOrAdd(account).Router, subject, queueGroup, weight: queueGroup.IsEmpty ? 0 : 1);
         }
 
         return ProtocolError.None;
@@ -67,14 +67,14 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
     public ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
     {
         session.Reader.NoteChange();
-        Line.Subscriptions.Remove(account, subject, queueGroup);
-        return Line.IsOutbound ? ProtocolError.None : ProtocolError.BadArguments;
+        Connection.Subscriptions.Remove(account, subject, queueGroup);
+        return Connection.IsOutbound ? ProtocolError.None : ProtocolError.BadArguments;
     }
 
     public ProtocolError OnMessage(in RouteMessageCommand command)
     {
-        var line = Line;
-        if (!command.Origin.IsEmpty || line.IsOutbound || (command.QueueGroups.StartsWith(ClusterPeer.AddressPrefix) && line.Terms.IsBayou))
+        var connection = Connection;
+        if (!command.Origin.IsEmpty || connection.IsOutbound || (command.QueueGroups.StartsWith(ClusterPeer.AddressPrefix) && connection.Terms.IsBayou))
         {
             return TakeFromBayou(command);
         }
@@ -82,21 +82,21 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
         var isAnswer = ReplyWays.HasWay(command.Subject);
         var subject = isAnswer ? command.Subject[ReplyWays.PrefixBytes..] : command.Subject;
-        if ((line.Fence.MayKeepOut(subject[0]) && line.Fence.KeptOut.Match(subject))
-            || !RelayedMessages.TryEnter(line, command.Account, session.Peers.Accounts))
+        if ((connection.Fence.MayKeepOut(subject[0]) && connection.Fence.KeptOut.Match(subject))
+            || !RelayedMessages.TryEnter(connection, command.Account, session.Peers.Accounts))
         {
             return ProtocolError.None;
         }
 
-        var message = RelayedMessages.Read(line, command, session.Peers.Accounts, out var way);
-        var source = new PeerSource(line, command.QueueGroups, origin: default, way);
+        var message = RelayedMessages.Read(connection, command, session.Peers.Accounts, out var way);
+        var source = new PeerSource(connection, command.QueueGroups, origin: default, way);
         if (isAnswer)
         {
-            line.Dispatcher.DispatchAnswer(message, line, way);
+            connection.Dispatcher.DispatchAnswer(message, connection, way);
         }
-        else if (command.Headers.IsEmpty || !RelayedMessages.TryTrace(line, message, source, session.Peers))
+        else if (command.Headers.IsEmpty || !RelayedMessages.TryTrace(connection, message, source, session.Peers))
         {
-            line.Dispatcher.Dispatch(message, source);
+            connection.Dispatcher.Dispatch(message, source);
         }
 
         return ProtocolError.None;
@@ -112,13 +112,13 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ProtocolError TakeFromBayou(in RouteMessageCommand command)
     {
-        if (Line.Terms.IsBayou && !command.Origin.IsEmpty)
+        if (Connection.Terms.IsBayou && !command.Origin.IsEmpty)
         {
-            session.Mesh.Calls.OnMessage(Line, command);
+            session.Mesh.Calls.OnMessage(Connection, command);
             return ProtocolError.None;
         }
 
-        if (Line.IsOutbound || !command.Origin.IsEmpty)
+        if (Connection.IsOutbound || !command.Origin.IsEmpty)
         {
             return ProtocolError.BadArguments;
         }
@@ -127,11 +127,11 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
         if (session.Mesh.Receiver is { } receiver)
         {
             var account = session.Peers.Accounts.GetOrAdd(command.Account);
-            Line.Dispatcher.Enter(account.Router);
-            var message = RelayedMessages.Read(Line, command, session.Peers.Accounts, out _);
+            Connection.Dispatcher.Enter(account.Router);
+            var message = RelayedMessages.Read(Connection, command, session.Peers.Accounts, out _);
             if (receiver.Find(account, command.QueueGroups[ClusterPeer.AddressPrefix.Length..], message) is { } subscriber)
             {
-                Line.Dispatcher.Deliver(subscriber, message);
+                Connection.Dispatcher.Deliver(subscriber, message);
             }
         }
 

@@ -4,10 +4,10 @@ using Bayou.Gateway.Transports;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
-/// <summary>A line between this server and one of another cluster, from the end of the handshake on.</summary>
+/// <summary>A connection between this server and one of another cluster, from the end of the handshake on.</summary>
 internal sealed class ClusterConnection(
-    ConnectionId id, PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics, ClusterTerms terms)
-    : ClusterPeer(id, line, outbound, router, statistics, terms)
+    ConnectionId id, PacedTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics, ClusterTerms terms)
+    : ClusterPeer(id, transport, outbound, router, statistics, terms)
 {
     /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if that is this one.</summary>
     public ClusterConnect? Login { get; init; }

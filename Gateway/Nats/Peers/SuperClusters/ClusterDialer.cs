@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Peers.SuperClusters;
 
 /// <summary>
-/// Keeps one line to one cluster: dials its servers in random order, so that the lines of many servers are spread over them, and begins again when the line
-/// has ended.
+/// Keeps one connection to one cluster: dials its servers in random order, so that the connections of many servers are spread over them, and begins again when
+/// the connection has ended.
 /// </summary>
 internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServices services, ReloadableSettings settings, PeerConnector connector)
 {
@@ -33,14 +33,14 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
     public Task RunAsync(CancellationToken stopping) =>
         Redial.RunAsync(() => AttemptAsync(stopping), Options.BacksOff ? LongestBackoff : LongestPause, Peers.Time, stopping);
 
-    /// <summary>Tries the servers of the cluster, up to the first that accepts the line.</summary>
+    /// <summary>Tries the servers of the cluster, up to the first that accepts the connection.</summary>
     private async Task<NextDial> AttemptAsync(CancellationToken stopping)
     {
         stopping.ThrowIfCancellationRequested();
         var hasLasted = false;
         _failures++;
 
-        // The server whose line has just ended may be silent, and would delay the others.
+        // The server whose connection has just ended may be silent, and would delay the others.
         foreach (var url in Chance.Shuffle(services.Mesh.UrlsOf(cluster)).OrderBy(url => url == _last).ToList())
         {
             var begun = Peers.Time.GetTimestamp();
@@ -54,7 +54,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
         return _failures > Options.ConnectRetries && services.Mesh.TryForget(cluster) ? NextDial.Never : new NextDial(ResetsBackoff: hasLasted);
     }
 
-    /// <summary>Connects, and serves the line until it ends. False if the server has not accepted it.</summary>
+    /// <summary>Connects, and serves the connection until it ends. False if the server has not accepted it.</summary>
     private async Task<bool> TryServeAsync(RouteUrl url, CancellationToken stopping)
     {
         try
@@ -66,7 +66,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
             services.Mesh.OnDescribed(cluster, info);
             using var session = new ClusterSession(transport, info, services, cluster, login: null);
             await session.RunAsync(stopping);
-            var reason = cluster.Refusal ?? session.Error ?? ClosedReasons.Text(session.Line.ClosedReason!.Value);
+            var reason = cluster.Refusal ?? session.Error ?? ClosedReasons.Text(session.Connection.ClosedReason!.Value);
             if (session.HasAnswered && cluster.Refusal is null)
             {
                 _reported.Clear();

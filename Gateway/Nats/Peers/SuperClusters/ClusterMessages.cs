@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
-/// <summary>The JSON of INFO on a line between clusters: the description of the sender, or a command.</summary>
+/// <summary>The JSON of INFO on a connection between clusters: the description of the sender, or a command.</summary>
 internal sealed record ClusterInfo
 {
     /// <summary>The command that names a third cluster.</summary>
@@ -63,7 +63,7 @@ internal sealed record ClusterInfo
 /// <summary>The part of an INFO that only Bayou servers read.</summary>
 internal sealed record BayouInfo(string? Version, bool Jetstream, string? Domain, string? StreamingId);
 
-/// <summary>The JSON of CONNECT on a line between clusters.</summary>
+/// <summary>The JSON of CONNECT on a connection between clusters.</summary>
 internal sealed record ClusterConnect
 {
     public string? Gateway { get; init; }

@@ -9,13 +9,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
-/// <summary>Services that all lines between clusters share.</summary>
+/// <summary>Services that all connections between clusters share.</summary>
 internal sealed record ClusterServices(PeerServices Peers, SuperClusterMesh Mesh, ClusterDescription Description);
 
-/// <summary>One line between clusters from the end of its handshake to the last byte, whichever of the two servers dialed.</summary>
+/// <summary>One connection between clusters from the end of its handshake to the last byte, whichever of the two servers dialed.</summary>
 internal sealed partial class ClusterSession : IDisposable
 {
-    /// <summary>Round trips of which the shortest counts, since the PING of a busy line is late too.</summary>
+    /// <summary>Round trips of which the shortest counts, since the PING of a busy connection is late too.</summary>
     private const int RoundTripCount = 5;
 
     private readonly ClusterInfo _info;
@@ -31,20 +31,20 @@ internal sealed partial class ClusterSession : IDisposable
     public ClusterSession(IConnectionTransport transport, ClusterInfo info, ClusterServices services, RemoteCluster? dialed, ClusterConnect? login)
     {
         (Peers, Mesh, _info, _dialed) = (services.Peers, services.Mesh, info, dialed);
-        var ((line, outbound), terms) = (PacedPeer.Open(transport, Peers), services.Description.TermsOf(info));
-        Line = new ClusterConnection(Peers.Ledger.NextId(), line, outbound, Peers.Accounts.Global.Router, new(Moment.Now(Peers.Time)), terms)
+        var ((paced, outbound), terms) = (PacedPeer.Open(transport, Peers), services.Description.TermsOf(info));
+        Connection = new ClusterConnection(Peers.Ledger.NextId(), paced, outbound, Peers.Accounts.Global.Router, new(Moment.Now(Peers.Time)), terms)
         {
             Login = login,
             Fence = terms.ToFence(services.Description.Streaming),
             OwnCluster = Mesh.Name,
             MaxPendingBytes = Peers.Options.MaxPendingBytes,
         };
-        Line.Trace = Peers.CreateTrace(Line);
-        Reader = Line.Reader = new ConnectionReader(Line, line, CreateParser(), Peers);
+        Connection.Trace = Peers.CreateTrace(Connection);
+        Reader = Connection.Reader = new ConnectionReader(Connection, paced, CreateParser(), Peers);
         _timer = Peers.Time.CreateTimer(static state => ((ClusterSession)state!).Watch(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    public ClusterConnection Line { get; }
+    public ClusterConnection Connection { get; }
 
     public PeerServices Peers { get; }
 
@@ -61,35 +61,35 @@ internal sealed partial class ClusterSession : IDisposable
     /// <summary>Serves the other server until either side ends the connection, or <paramref name="stopping"/> is cancelled.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        var writing = Line.RunWriterAsync();
-        Peers.Ledger.Track(Line);
+        var writing = Connection.RunWriterAsync();
+        Peers.Ledger.Track(Connection);
         if (_dialed is null)
         {
-            Mesh.AddInbound(Line, _info);
-            LogRegistered(Peers.Logger, Line, "Inbound", "from", Line.Terms.Cluster, Quote(Line.Terms.ServerName));
+            Mesh.AddInbound(Connection, _info);
+            LogRegistered(Peers.Logger, Connection, "Inbound", "from", Connection.Terms.Cluster, Quote(Connection.Terms.ServerName));
         }
 
         Watch();
-        await using (stopping.Register(static state => ((ClusterConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), Line))
+        await using (stopping.Register(static state => ((ClusterConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), Connection))
         {
             await Reader.RunAsync();
         }
 
         await _timer.DisposeAsync();
-        Line.NoteReason(ClosedReason.ClientClosed);
-        Mesh.Remove(Line, _dialed);
-        Mesh.Calls.OnClosed(Line);
+        Connection.NoteReason(ClosedReason.ClientClosed);
+        Mesh.Remove(Connection, _dialed);
+        Mesh.Calls.OnClosed(Connection);
         // A login that is refused again and again has one line in the log, the dialer's.
         var level = HasAnswered || _dialed is null ? LogLevel.Information : LogLevel.Debug;
-        LogClosed(Peers.Logger, level, Line, ClosedReasons.Text(Line.ClosedReason!.Value), Line.Terms.Cluster);
-        await Line.EndSoonAsync(writing, Peers.Time);
-        Peers.Ledger.Forget(Line);
+        LogClosed(Peers.Logger, level, Connection, ClosedReasons.Text(Connection.ClosedReason!.Value), Connection.Terms.Cluster);
+        await Connection.EndSoonAsync(writing, Peers.Time);
+        Peers.Ledger.Forget(Connection);
     }
 
     public void Dispose()
     {
         _timer.Dispose();
-        Line.Outbound.Dispose();
+        Connection.Outbound.Dispose();
     }
 
     /// <summary>Takes the addresses in a later INFO of a server that this one has dialed. The commands about accounts need no action.</summary>
@@ -108,8 +108,8 @@ internal sealed partial class ClusterSession : IDisposable
     public void OnError(ReadOnlySpan<byte> text)
     {
         Error = PeerHandshake.TextOfError(text);
-        LogError(Peers.Logger, HasAnswered || _dialed is null ? LogLevel.Error : LogLevel.Debug, Line, Error);
-        Line.CloseAfterFlush(ClosedReason.ParseError);
+        LogError(Peers.Logger, HasAnswered || _dialed is null ? LogLevel.Error : LogLevel.Debug, Connection, Error);
+        Connection.CloseAfterFlush(ClosedReason.ParseError);
     }
 
     private static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text));
@@ -119,15 +119,15 @@ internal sealed partial class ClusterSession : IDisposable
     {
         var options = Peers.Options.SuperCluster;
         var interval = TimeSpan.FromTicks(Math.Min(Peers.Options.PingInterval.Ticks, options.PingInterval.Ticks));
-        if ((Moment.ReadMonotonic(Peers.Time) - Line.LastSignOfLife).TotalSeconds > interval.TotalSeconds * options.MaxPingsOut)
+        if ((Moment.ReadMonotonic(Peers.Time) - Connection.LastSignOfLife).TotalSeconds > interval.TotalSeconds * options.MaxPingsOut)
         {
-            Line.Close(ClosedReason.StaleConnection);
+            Connection.Close(ClosedReason.StaleConnection);
             return;
         }
 
-        if (Line.TakeDrops() is > 0 and var dropped)
+        if (Connection.TakeDrops() is > 0 and var dropped)
         {
-            LogDropped(Peers.Logger, Line, dropped, Line.Terms.Cluster);
+            LogDropped(Peers.Logger, Connection, dropped, Connection.Terms.Cluster);
         }
 
         _ = MeasureAsync();
@@ -136,7 +136,7 @@ internal sealed partial class ClusterSession : IDisposable
 
     private async Task MeasureAsync()
     {
-        if (!await Line.MeasureAsync(Peers.Time))
+        if (!await Connection.MeasureAsync(Peers.Time))
         {
             return;
         }
@@ -144,22 +144,22 @@ internal sealed partial class ClusterSession : IDisposable
         bool isFirst;
         lock (_roundTrips)
         {
-            _roundTrips.Enqueue(Line.Statistics.RoundTripTime);
+            _roundTrips.Enqueue(Connection.Statistics.RoundTripTime);
             if (_roundTrips.Count > RoundTripCount)
             {
                 _roundTrips.Dequeue();
             }
 
-            (Line.Distance, isFirst, HasAnswered) = (_roundTrips.Min(), !HasAnswered, true);
+            (Connection.Distance, isFirst, HasAnswered) = (_roundTrips.Min(), !HasAnswered, true);
         }
 
         if (isFirst && _dialed is not null)
         {
-            Mesh.AddOutbound(_dialed, Line);
-            LogRegistered(Peers.Logger, Line, "Outbound", "to", Line.Terms.Cluster, Quote(Line.Terms.ServerName));
-            if (await DomainCheck.FindClashAsync(Line, Peers) is { } clash)
+            Mesh.AddOutbound(_dialed, Connection);
+            LogRegistered(Peers.Logger, Connection, "Outbound", "to", Connection.Terms.Cluster, Quote(Connection.Terms.ServerName));
+            if (await DomainCheck.FindClashAsync(Connection, Peers) is { } clash)
             {
-                Mesh.Refuse(_dialed, Line.Terms.ServerId, clash);
+                Mesh.Refuse(_dialed, Connection.Terms.ServerId, clash);
             }
         }
     }
@@ -167,20 +167,20 @@ internal sealed partial class ClusterSession : IDisposable
     private IOperationParser CreateParser()
     {
         var commands = new ClusterCommands(this);
-        return Line.Trace is { } trace
+        return Connection.Trace is { } trace
             ? new RouteOperationParser<TracingRouteCommands<ClusterCommands>>(Peers.Options, new(commands, trace))
             : new RouteOperationParser<ClusterCommands>(Peers.Options, commands);
     }
 
-    [LoggerMessage(1540, LogLevel.Information, "{Line} - {Kind} gateway connection {Direction} \"{Cluster}\" ({Server}) registered")]
-    private static partial void LogRegistered(ILogger logger, ClusterConnection line, string kind, string direction, string cluster, string server);
+    [LoggerMessage(1540, LogLevel.Information, "{Connection} - {Kind} gateway connection {Direction} \"{Cluster}\" ({Server}) registered")]
+    private static partial void LogRegistered(ILogger logger, ClusterConnection connection, string kind, string direction, string cluster, string server);
 
-    [LoggerMessage(EventId = 1541, Message = "{Line} - Gateway connection closed: {Reason} - Cluster: {Cluster}")]
-    private static partial void LogClosed(ILogger logger, LogLevel level, ClusterConnection line, string reason, string cluster);
+    [LoggerMessage(EventId = 1541, Message = "{Connection} - Gateway connection closed: {Reason} - Cluster: {Cluster}")]
+    private static partial void LogClosed(ILogger logger, LogLevel level, ClusterConnection connection, string reason, string cluster);
 
-    [LoggerMessage(EventId = 1542, Message = "{Line} - Gateway Error {Text}")]
-    private static partial void LogError(ILogger logger, LogLevel level, ClusterConnection line, string text);
+    [LoggerMessage(EventId = 1542, Message = "{Connection} - Gateway Error {Text}")]
+    private static partial void LogError(ILogger logger, LogLevel level, ClusterConnection connection, string text);
 
-    [LoggerMessage(1543, LogLevel.Warning, "{Line} - Dropped {Count} messages for \"{Cluster}\": max_pending bytes wait for the line")]
-    private static partial void LogDropped(ILogger logger, ClusterConnection line, long count, string cluster);
+    [LoggerMessage(1543, LogLevel.Warning, "{Connection} - Dropped {Count} messages for \"{Cluster}\": max_pending bytes wait for the line")]
+    private static partial void LogDropped(ILogger logger, ClusterConnection connection, long count, string cluster);
 }

@@ -11,7 +11,7 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// </summary>
 internal sealed class DomainCheck : IInternalSubscriber
 {
-    /// <summary>The answer needs a line in the other direction, which may come later.</summary>
+    /// <summary>The answer needs a connection in the other direction, which may come later.</summary>
     private const int Attempts = 60;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -19,16 +19,16 @@ internal sealed class DomainCheck : IInternalSubscriber
     private readonly TaskCompletionSource<byte[]> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Returns what to write into which configuration; null if the two JetStreams are apart, or one side has none.</summary>
-    public static async Task<string?> FindClashAsync(ClusterConnection line, PeerServices services)
+    public static async Task<string?> FindClashAsync(ClusterConnection connection, PeerServices services)
     {
-        if (line.Terms.IsBayou || services.Options.JetStream is not { IsEnabled: true, Domain: var own }
-            || await AskAsync(line, services) is not { Jetstream: true, Domain: var other })
+        if (connection.Terms.IsBayou || services.Options.JetStream is not { IsEnabled: true, Domain: var own }
+            || await AskAsync(connection, services) is not { Jetstream: true, Domain: var other })
         {
             return null;
         }
 
-        var advice = string.IsNullOrEmpty(own) ? $"write jetstream {{ domain: {line.OwnCluster} }} in this cluster"
-            : string.IsNullOrEmpty(other) ? $"write jetstream {{ domain: {line.Terms.Cluster} }} in that cluster"
+        var advice = string.IsNullOrEmpty(own) ? $"write jetstream {{ domain: {connection.OwnCluster} }} in this cluster"
+            : string.IsNullOrEmpty(other) ? $"write jetstream {{ domain: {connection.Terms.Cluster} }} in that cluster"
             : own == other ? $"both have the domain {own}; write another into jetstream {{ domain: … }} of one cluster"
             : null;
         return advice is null
@@ -43,15 +43,15 @@ internal sealed class DomainCheck : IInternalSubscriber
         // Nothing to flush: OnMessage has already handed over the answer.
     }
 
-    private static async Task<ServerJetStream?> AskAsync(ClusterConnection line, PeerServices services)
+    private static async Task<ServerJetStream?> AskAsync(ClusterConnection connection, PeerServices services)
     {
         var (check, router, inbox) = (new DomainCheck(), services.Accounts.System.Router, Encoding.ASCII.GetBytes("_INBOX." + ServerIdentity.NewName()));
         var subscription = router.Subscribe(inbox, check, scope: InterestScope.Cluster);
         try
         {
-            for (var attempt = 0; attempt < Attempts && !line.IsClosed && !check._answer.Task.IsCompleted; attempt++)
+            for (var attempt = 0; attempt < Attempts && !connection.IsClosed && !check._answer.Task.IsCompleted; attempt++)
             {
-                new InternalPublishers(router).Send(Encoding.UTF8.GetBytes($"$SYS.REQ.SERVER.{line.Terms.ServerId}.STATSZ"), inbox, payload: []);
+                new InternalPublishers(router).Send(Encoding.UTF8.GetBytes($"$SYS.REQ.SERVER.{connection.Terms.ServerId}.STATSZ"), inbox, payload: []);
                 await ((Task)check._answer.Task).WaitAsync(Pause, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 

@@ -18,16 +18,16 @@ public sealed record ClusterState(string Name, bool IsConfigured, bool IsInReach
     /// <summary>Why it is out of reach; null while it is in reach, and before the first attempt has ended.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Bytes that wait for the outbound line.</summary>
+    /// <summary>Bytes that wait for the outbound connection.</summary>
     public long PendingBytes { get; init; }
 
-    /// <summary>Messages that were sent over the present outbound line.</summary>
+    /// <summary>Messages that were sent over the present outbound connection.</summary>
     public long SentCount { get; init; }
 
-    /// <summary>Messages that came over the present inbound lines.</summary>
+    /// <summary>Messages that came over the present inbound connections.</summary>
     public long ReceivedCount { get; init; }
 
-    /// <summary>Messages that found an outbound line full, since the cluster is known.</summary>
+    /// <summary>Messages that found an outbound connection full, since the cluster is known.</summary>
     public long DroppedCount { get; init; }
 }
 
@@ -45,7 +45,7 @@ internal sealed class RemoteCluster(string name)
     /// <summary>The addresses that other servers have named.</summary>
     public RouteUrl[] Discovered { get; set; } = [];
 
-    /// <summary>The line over which messages go there; null while the cluster is out of reach.</summary>
+    /// <summary>The connection over which messages go there; null while the cluster is out of reach.</summary>
     public ClusterConnection? Outbound { get; set; }
 
     public ClusterTerms? Terms { get; set; }
@@ -53,13 +53,13 @@ internal sealed class RemoteCluster(string name)
     /// <inheritdoc cref="ClusterState.Problem"/>
     public string? Problem { get; set; }
 
-    /// <summary>Why the lines of this cluster are refused in both directions; null if they are not.</summary>
+    /// <summary>Why the connections of this cluster are refused in both directions; null if they are not.</summary>
     public string? Refusal { get; set; }
 
     /// <summary>The reasons for which servers were refused, by their ids. A server gets a new id when it starts with other settings.</summary>
     public Dictionary<string, string> RefusedServers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Messages that former lines have dropped.</summary>
+    /// <summary>Messages that former connections have dropped.</summary>
     public long FormerDroppedCount { get; set; }
 
     /// <summary>Completed when the cluster is no longer to be dialed.</summary>

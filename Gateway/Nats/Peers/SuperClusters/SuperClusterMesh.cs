@@ -10,11 +10,13 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// <summary>Chooses the part of this server that gets a message which another Bayou cluster has sent to an address.</summary>
 public interface IAddressedReceiver
 {
-    /// <summary>Returns the subscriber for a message; null drops it. Runs on the read loop of the line, and must neither block nor throw.</summary>
+    /// <summary>Returns the subscriber for a message; null drops it. Runs on the read loop of the connection, and must neither block nor throw.</summary>
     IInternalSubscriber? Find(Account account, ReadOnlySpan<byte> address, in PublishedMessage message);
 }
 
-/// <summary>The other clusters of the super-cluster, and the lines to them: one that this server dials to each, and those that they dial. Any thread.</summary>
+/// <summary>
+/// The other clusters of the super-cluster, and the connections to them: one that this server dials to each, and those that they dial. Any thread.
+/// </summary>
 public sealed class SuperClusterMesh : IClusterName
 {
     /// <summary>Limit on discovered clusters; more than any super-cluster has.</summary>
@@ -75,8 +77,8 @@ public sealed class SuperClusterMesh : IClusterName
 
     public ClusterCalls Calls { get; }
 
-    /// <summary>A snapshot of the lines in use, in both directions.</summary>
-    internal ClusterConnection[] Lines
+    /// <summary>A snapshot of the connections in use, in both directions.</summary>
+    internal ClusterConnection[] Connections
     {
         get
         {
@@ -97,14 +99,14 @@ public sealed class SuperClusterMesh : IClusterName
     public static bool IsName(string? name) => name is { Length: > 0 } && Encoding.UTF8.GetByteCount(name) <= MaxNameBytes
         && !name.Any(static one => char.IsWhiteSpace(one) || char.IsControl(one));
 
-    /// <summary>Finds the line over which messages go to a cluster; null while that is out of reach.</summary>
+    /// <summary>Finds the connection over which messages go to a cluster; null while that is out of reach.</summary>
     public ClusterPeer? Find(string cluster)
     {
-        foreach (var line in _ways.Lines)
+        foreach (var connection in _ways.Connections)
         {
-            if (line.Terms.Cluster == cluster && !line.IsClosed)
+            if (connection.Terms.Cluster == cluster && !connection.IsClosed)
             {
-                return line;
+                return connection;
             }
         }
 
@@ -124,15 +126,15 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Applies reloaded options. Removed clusters lose their lines, and so do servers whose login no longer holds.</summary>
+    /// <summary>Applies reloaded options. Removed clusters lose their connections, and so do servers whose login no longer holds.</summary>
     internal void Follow()
     {
         FollowConfigured();
-        foreach (var line in Lines.Where(static line => !line.IsOutbound))
+        foreach (var connection in Connections.Where(static connection => !connection.IsOutbound))
         {
-            if (FindRefusal(line.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, line.Login!))
+            if (FindRefusal(connection.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, connection.Login!))
             {
-                line.CloseAfterFlush(ClosedReason.WrongGateway);
+                connection.CloseAfterFlush(ClosedReason.WrongGateway);
             }
         }
 
@@ -181,72 +183,72 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Registers a line that another server has dialed. It hears of this cluster's interest, and of the other clusters.</summary>
-    internal void AddInbound(ClusterConnection line, ClusterInfo info)
+    /// <summary>Registers a connection that another server has dialed. It hears of this cluster's interest, and of the other clusters.</summary>
+    internal void AddInbound(ClusterConnection connection, ClusterInfo info)
     {
         lock (_gate)
         {
-            _inbound.Add(line);
-            if (_isStopping || FindRefusal(line.Terms.Cluster) is not null)
+            _inbound.Add(connection);
+            if (_isStopping || FindRefusal(connection.Terms.Cluster) is not null)
             {
-                line.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
+                connection.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
                 return;
             }
 
-            _interest.Join(line);
-            Discover(line.Terms.Cluster, info.GatewayUrls);
-            _clusters.GetValueOrDefault(line.Terms.Cluster)?.Terms ??= line.Terms;
+            _interest.Join(connection);
+            Discover(connection.Terms.Cluster, info.GatewayUrls);
+            _clusters.GetValueOrDefault(connection.Terms.Cluster)?.Terms ??= connection.Terms;
             // A route may have come since the greeting.
-            line.Send(_description.Describe().ToLine());
-            Introduce(_clusters.Values.Where(static other => other.Refusal is null), line);
+            connection.Send(_description.Describe().ToLine());
+            Introduce(_clusters.Values.Where(static other => other.Refusal is null), connection);
         }
 
         Changed?.Invoke();
     }
 
-    /// <summary>Names the clusters in reach again. Two that have only discovered each other forget that when their own line is down.</summary>
+    /// <summary>Names the clusters in reach again. Two that have only discovered each other forget that when their own connection is down.</summary>
     internal void Gossip()
     {
         lock (_gate)
         {
-            foreach (var line in _inbound)
+            foreach (var connection in _inbound)
             {
-                Introduce(_clusters.Values.Where(static other => other.Outbound is not null), line);
+                Introduce(_clusters.Values.Where(static other => other.Outbound is not null), connection);
             }
         }
     }
 
-    /// <summary>Registers a line that this server has dialed, once the other server has answered on it.</summary>
-    internal void AddOutbound(RemoteCluster cluster, ClusterConnection line)
+    /// <summary>Registers a connection that this server has dialed, once the other server has answered on it.</summary>
+    internal void AddOutbound(RemoteCluster cluster, ClusterConnection connection)
     {
         lock (_gate)
         {
-            if (line.IsClosed)
+            if (connection.IsClosed)
             {
                 return;
             }
 
-            (cluster.Outbound, cluster.Terms, cluster.Problem) = (line, line.Terms, null);
-            _ways.Lines = [.. _ways.Lines, line];
+            (cluster.Outbound, cluster.Terms, cluster.Problem) = (connection, connection.Terms, null);
+            _ways.Connections = [.. _ways.Connections, connection];
             Array.ForEach(_toldRoutes, route => Introduce(cluster, route));
         }
 
         Changed?.Invoke();
     }
 
-    /// <summary>Forgets a line that has ended.</summary>
-    internal void Remove(ClusterConnection line, RemoteCluster? cluster)
+    /// <summary>Forgets a connection that has ended.</summary>
+    internal void Remove(ClusterConnection connection, RemoteCluster? cluster)
     {
-        _interest.Leave(line);
+        _interest.Leave(connection);
         lock (_gate)
         {
-            if (cluster?.Outbound == line)
+            if (cluster?.Outbound == connection)
             {
                 cluster.Outbound = null;
-                cluster.FormerDroppedCount += line.DroppedCount;
-                _ways.Lines = Array.FindAll(_ways.Lines, other => other != line);
+                cluster.FormerDroppedCount += connection.DroppedCount;
+                _ways.Connections = Array.FindAll(_ways.Connections, other => other != connection);
             }
-            else if (!_inbound.Remove(line))
+            else if (!_inbound.Remove(connection))
             {
                 return;
             }
@@ -255,7 +257,7 @@ public sealed class SuperClusterMesh : IClusterName
         Changed?.Invoke();
     }
 
-    /// <summary>Closes the lines of a cluster in both directions, for a reason that holds for as long as one of its servers runs.</summary>
+    /// <summary>Closes the connections of a cluster in both directions, for a reason that holds for as long as one of its servers runs.</summary>
     internal void Refuse(RemoteCluster cluster, string serverId, string reason)
     {
         lock (_gate)
@@ -268,9 +270,9 @@ public sealed class SuperClusterMesh : IClusterName
             cluster.Refusal = cluster.RefusedServers[serverId] = reason;
         }
 
-        foreach (var line in Lines.Where(line => line.Terms.Cluster == cluster.Name))
+        foreach (var connection in Connections.Where(connection => connection.Terms.Cluster == cluster.Name))
         {
-            line.CloseAfterFlush(ClosedReason.WrongGateway);
+            connection.CloseAfterFlush(ClosedReason.WrongGateway);
         }
     }
 
@@ -283,7 +285,7 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Forgets a cluster that another has named and that was never reached; false for any other, whose line may only be cut.</summary>
+    /// <summary>Forgets a cluster that another has named and that was never reached; false for any other, whose connection may only be cut.</summary>
     internal bool TryForget(RemoteCluster cluster)
     {
         lock (_gate)
@@ -300,7 +302,7 @@ public sealed class SuperClusterMesh : IClusterName
         return true;
     }
 
-    /// <summary>Closes later inbound lines at once, and returns those that are open.</summary>
+    /// <summary>Closes later inbound connections at once, and returns those that are open.</summary>
     internal ClusterConnection[] StopInbound()
     {
         lock (_gate)
@@ -353,7 +355,7 @@ public sealed class SuperClusterMesh : IClusterName
                 }
 
                 // A reload is also the way to be rid of a discovered cluster that is gone for good.
-                var isGone = cluster is { Outbound: null, Refusal: null, Terms: not null } && !_inbound.Any(line => line.Terms.Cluster == cluster.Name);
+                var isGone = cluster is { Outbound: null, Refusal: null, Terms: not null } && !_inbound.Any(one => one.Terms.Cluster == cluster.Name);
                 if (cluster.Configured is not null || Options.RejectsUnknown || Options.IgnoresDiscovered || isGone)
                 {
                     Drop(cluster);
@@ -390,9 +392,9 @@ public sealed class SuperClusterMesh : IClusterName
             {
                 _toldUrls = urls;
                 var info = _description.Describe().ToLine();
-                foreach (var line in _inbound)
+                foreach (var connection in _inbound)
                 {
-                    line.Send(info);
+                    connection.Send(info);
                 }
             }
         }
@@ -405,11 +407,11 @@ public sealed class SuperClusterMesh : IClusterName
         route.Send((gossip with { ServerId = "GW" + gossip.ServerId }).ToLine());
     }
 
-    private void Introduce(IEnumerable<RemoteCluster> clusters, ClusterConnection line)
+    private void Introduce(IEnumerable<RemoteCluster> clusters, ClusterConnection connection)
     {
-        foreach (var cluster in clusters.Where(cluster => cluster.Name != line.Terms.Cluster))
+        foreach (var cluster in clusters.Where(cluster => cluster.Name != connection.Terms.Cluster))
         {
-            line.Send(_description.Name(cluster.Name, AddressesOf(cluster)).ToLine());
+            connection.Send(_description.Name(cluster.Name, AddressesOf(cluster)).ToLine());
         }
     }
 
@@ -417,14 +419,14 @@ public sealed class SuperClusterMesh : IClusterName
 
     private ClusterState StateOf(RemoteCluster cluster)
     {
-        var line = cluster.Outbound is { IsClosed: false } open ? open : null;
+        var connection = cluster.Outbound is { IsClosed: false } open ? open : null;
         var inbound = _inbound.Where(other => other.Terms.Cluster == cluster.Name).ToList();
-        return new ClusterState(cluster.Name, cluster.Configured is not null, line is not null, line?.Distance ?? TimeSpan.Zero, cluster.Terms)
+        return new ClusterState(cluster.Name, cluster.Configured is not null, connection is not null, connection?.Distance ?? TimeSpan.Zero, cluster.Terms)
         {
             InboundCount = inbound.Count,
-            Problem = line is null ? cluster.Refusal ?? cluster.Problem : null,
-            PendingBytes = line?.PendingBytes ?? 0,
-            SentCount = line?.Outbound.DeliveredMessageCount ?? 0,
+            Problem = connection is null ? cluster.Refusal ?? cluster.Problem : null,
+            PendingBytes = connection?.PendingBytes ?? 0,
+            SentCount = connection?.Outbound.DeliveredMessageCount ?? 0,
             ReceivedCount = inbound.Sum(static other => other.Statistics.InMessageCount),
             DroppedCount = cluster.FormerDroppedCount + (cluster.Outbound?.DroppedCount ?? 0),
         };

@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary>
-/// <c>/gatewayz</c>: the lines to other clusters; with <c>?gw_name=</c> those of one, with <c>?accs=1</c> or <c>?acc_name=</c> their interest by account, and
-/// with <c>?subs=1</c> its subjects.
+/// <c>/gatewayz</c>: the connections to other clusters; with <c>?gw_name=</c> those of one, with <c>?accs=1</c> or <c>?acc_name=</c> their interest by account,
+/// and with <c>?subs=1</c> its subjects.
 /// </summary>
 internal sealed class GatewayzPage(
     CurrentSettings settings, ServerIdentity identity, GatewayEndpoints endpoints, TimeProvider time, SuperClusterMesh? mesh = null)
@@ -21,7 +21,7 @@ internal sealed class GatewayzPage(
         var withSubjects = query["subs"] == "detail" || query.GetBool("subs");
         var withAccounts = query.GetBool("accs") || account.Length > 0;
         var clusters = (mesh?.Clusters ?? []).Where(cluster => name.Length == 0 || cluster.Name == name).ToList();
-        var lines = (mesh?.Lines ?? []).Where(line => name.Length == 0 || line.Terms.Cluster == name).OrderBy(static line => line.Id.Value).ToList();
+        var connections = (mesh?.Connections ?? []).Where(one => name.Length == 0 || one.Terms.Cluster == name).OrderBy(static one => one.Id.Value).ToList();
         return new GatewayzReport
         {
             ServerId = identity.Id,
@@ -29,18 +29,18 @@ internal sealed class GatewayzPage(
             Name = mesh?.Name,
             Host = mesh is null ? null : settings.Options.SuperCluster.Host.ToString(),
             Port = endpoints.SuperCluster?.Port,
-            OutboundGateways = lines.Where(static line => line.IsOutbound).ToDictionary(static line => line.Terms.Cluster, Describe, StringComparer.Ordinal),
-            InboundGateways = lines.Where(static line => !line.IsOutbound).GroupBy(static line => line.Terms.Cluster, StringComparer.Ordinal)
+            OutboundGateways = connections.Where(static one => one.IsOutbound).ToDictionary(static one => one.Terms.Cluster, Describe, StringComparer.Ordinal),
+            InboundGateways = connections.Where(static one => !one.IsOutbound).GroupBy(static one => one.Terms.Cluster, StringComparer.Ordinal)
                 .ToDictionary(static group => group.Key, group => group.Select(Describe).ToArray(), StringComparer.Ordinal),
             Disconnected = clusters.FindAll(static cluster => !cluster.IsInReach) is [_, ..] absent
                 ? absent.ConvertAll(static cluster => new AbsentCluster(cluster.Name, cluster.Problem))
                 : null,
         };
 
-        LineReport Describe(ClusterConnection line) => new(
-            line.IsOutbound && clusters.Exists(cluster => cluster.Name == line.Terms.Cluster && cluster.IsConfigured),
-            LineConnection.Of(line, now),
-            withAccounts && line.IsOutbound ? AccountInterest.Of(line, account, withSubjects) : null);
+        GatewayReport Describe(ClusterConnection connection) => new(
+            connection.IsOutbound && clusters.Exists(cluster => cluster.Name == connection.Terms.Cluster && cluster.IsConfigured),
+            ClusterConnectionReport.Of(connection, now),
+            withAccounts && connection.IsOutbound ? AccountInterest.Of(connection, account, withSubjects) : null);
     }
 }
 
@@ -57,9 +57,9 @@ internal sealed record GatewayzReport
 
     public int? Port { get; init; }
 
-    public required Dictionary<string, LineReport> OutboundGateways { get; init; }
+    public required Dictionary<string, GatewayReport> OutboundGateways { get; init; }
 
-    public required Dictionary<string, LineReport[]> InboundGateways { get; init; }
+    public required Dictionary<string, GatewayReport[]> InboundGateways { get; init; }
 
     public IReadOnlyList<AbsentCluster>? Disconnected { get; init; }
 }
@@ -67,10 +67,10 @@ internal sealed record GatewayzReport
 /// <summary>A cluster that is out of reach, with the reason.</summary>
 internal sealed record AbsentCluster(string Name, string? Error);
 
-internal sealed record LineReport(bool Configured, LineConnection Connection, IReadOnlyList<AccountInterest>? Accounts);
+internal sealed record GatewayReport(bool Configured, ClusterConnectionReport Connection, IReadOnlyList<AccountInterest>? Accounts);
 
-/// <summary>One line in <c>/gatewayz</c>. The properties from <see cref="ServerName"/> on are Bayou's own.</summary>
-internal sealed record LineConnection
+/// <summary>One connection in <c>/gatewayz</c>. The properties from <see cref="ServerName"/> on are Bayou's own.</summary>
+internal sealed record ClusterConnectionReport
 {
     public ulong Cid { get; init; }
 
@@ -109,28 +109,28 @@ internal sealed record LineConnection
 
     public long DroppedMsgs { get; init; }
 
-    public static LineConnection Of(ClusterConnection line, Moment now)
+    public static ClusterConnectionReport Of(ClusterConnection connection, Moment now)
     {
-        var (totals, address) = (ConnectionTotals.Of(line), line.RemoteEndPoint?.Address);
-        return new LineConnection
+        var (totals, address) = (ConnectionTotals.Of(connection), connection.RemoteEndPoint?.Address);
+        return new ClusterConnectionReport
         {
-            Cid = line.Id.Value,
+            Cid = connection.Id.Value,
             Ip = (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "",
-            Port = line.RemoteEndPoint?.Port ?? 0,
-            Start = GoFormat.Time(line.Statistics.Start.Utc),
-            LastActivity = GoFormat.Time(line.LastActivity.Utc),
-            Rtt = GoFormat.Duration(line.Statistics.RoundTripTime),
-            Uptime = GoFormat.Uptime(now - line.Statistics.Start),
-            Idle = GoFormat.Uptime(now - line.LastActivity),
-            PendingBytes = line.PendingBytes,
+            Port = connection.RemoteEndPoint?.Port ?? 0,
+            Start = GoFormat.Time(connection.Statistics.Start.Utc),
+            LastActivity = GoFormat.Time(connection.LastActivity.Utc),
+            Rtt = GoFormat.Duration(connection.Statistics.RoundTripTime),
+            Uptime = GoFormat.Uptime(now - connection.Statistics.Start),
+            Idle = GoFormat.Uptime(now - connection.LastActivity),
+            PendingBytes = connection.PendingBytes,
             InMsgs = totals.InMessageCount,
             OutMsgs = totals.OutMessageCount,
             InBytes = totals.InBytes,
             OutBytes = totals.OutBytes,
-            Subscriptions = line.Subscriptions.Count,
-            Name = line.Terms.ServerId,
-            ServerName = line.Terms.ServerName,
-            DroppedMsgs = line.DroppedCount,
+            Subscriptions = connection.Subscriptions.Count,
+            Name = connection.Terms.ServerId,
+            ServerName = connection.Terms.ServerName,
+            DroppedMsgs = connection.DroppedCount,
         };
     }
 }
@@ -140,10 +140,10 @@ internal sealed record AccountInterest(string Name, int NumSubs, int NumQueueSub
 {
     public string InterestMode { get; } = "Interest-Only";
 
-    /// <summary>Lists the accounts of a line, or the one with a name.</summary>
-    public static AccountInterest[] Of(ClusterConnection line, string name, bool withSubjects) =>
+    /// <summary>Lists the accounts of a connection, or the one with a name.</summary>
+    public static AccountInterest[] Of(ClusterConnection connection, string name, bool withSubjects) =>
     [
-        .. from subscription in line.Subscriptions.Snapshot()
+        .. from subscription in connection.Subscriptions.Snapshot()
            group subscription by Encoding.UTF8.GetString(subscription.Router.Account) into account
            where name.Length == 0 || account.Key == name
            select new AccountInterest(
@@ -201,12 +201,13 @@ internal sealed record VarzRemoteCluster(string Name, IReadOnlyList<string> Urls
 internal sealed record ClusterStats(ulong Gwid, string Name, DataStats Sent, DataStats Received, int InboundConnections)
 {
     /// <summary>Null without a cluster in reach.</summary>
-    public static ClusterStats[]? Of(ClusterConnection[] lines) => !Array.Exists(lines, static line => line.IsOutbound) ? null :
+    public static ClusterStats[]? Of(ClusterConnection[] connections) => !Array.Exists(connections, static connection => connection.IsOutbound) ? null :
     [
-        .. from line in lines
-           where line.IsOutbound
-           let inbound = Array.FindAll(lines, other => !other.IsOutbound && other.Terms.Cluster == line.Terms.Cluster)
+        .. from connection in connections
+           where connection.IsOutbound
+           let inbound = Array.FindAll(connections, other => !other.IsOutbound && other.Terms.Cluster == connection.Terms.Cluster)
            let received = inbound.Aggregate(default(ConnectionTotals), static (sum, other) => sum.Add(ConnectionTotals.Of(other)))
-           select new ClusterStats(line.Id.Value, line.Terms.Cluster, DataStats.Sent(ConnectionTotals.Of(line)), DataStats.Received(received), inbound.Length),
+           select new ClusterStats(
+                connection.Id.Value, connection.Terms.Cluster, DataStats.Sent(ConnectionTotals.Of(connection)), DataStats.Received(received), inbound.Length),
     ];
 }

@@ -110,7 +110,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             leaves.Closed += leaf => OnClosed(leaf, leaf.Describe());
         }
 
-        // The statistics name the clusters in reach, so they are the event for a line that has come or gone.
+        // The statistics name the clusters in reach, so they are the event for a connection that has come or gone.
         _services.GetService<SuperClusterMesh>()?.Changed += () => _ = Task.Run(PublishStatisticsAsync);
         _timer = _time.CreateTimer(_ => _ = PublishStatisticsAsync(), null, StatisticsInterval, StatisticsInterval);
     }

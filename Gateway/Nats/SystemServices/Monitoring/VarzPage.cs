@@ -53,7 +53,7 @@ internal sealed class VarzPage(
             SlowConsumerStats = CountByKind(clients, static some => some.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
             Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteStats.Of) : null,
-            Gateways = ClusterStats.Of(clusters?.Lines ?? []),
+            Gateways = ClusterStats.Of(clusters?.Connections ?? []),
             ActiveServers = 1 + (mesh?.Routes.Length ?? 0),
             Jetstream = jetStream is null ? null : await jetStream.SummarizeAsync(),
         };

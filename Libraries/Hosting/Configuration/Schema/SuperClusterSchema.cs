@@ -11,11 +11,11 @@ internal static class SuperClusterSchema
 
     private static readonly OptionSchema<SuperClusterOptions> LoginKeys = new(
         Option.String<SuperClusterOptions>("user", (s, value) => s with { User = value.Length == 0 ? null : value }).Or("username")
-            .Means("User name that servers of other clusters must send, and that they are sent unless their URL has one.").ReloadsLines("User"),
+            .Means("User name that servers of other clusters must send, and that they are sent unless their URL has one.").ReloadsClusters("User"),
         Option.String<SuperClusterOptions>("password", (s, value) => s with { Password = value }).Or("pass")
-            .Means("Password of that user. As a bcrypt hash it cannot be sent.").Secret(Path + "Password").ReloadsLines("Password"),
+            .Means("Password of that user. As a bcrypt hash it cannot be sent.").Secret(Path + "Password").ReloadsClusters("Password"),
         Option.Seconds<SuperClusterOptions>("timeout", (s, value) => value > TimeSpan.Zero ? s with { AuthTimeout = value } : s)
-            .Means("Seconds that another server has to log in, or to greet this one.", "5").ReloadsLines("AuthTimeout"),
+            .Means("Seconds that another server has to log in, or to greet this one.", "5").ReloadsClusters("AuthTimeout"),
         Option.Wrong<SuperClusterOptions>("token", "gateway.authorization has no token: use user and password"),
         Option.Wrong<SuperClusterOptions>("users", "gateway.authorization has no users: use user and password"));
 
@@ -24,7 +24,7 @@ internal static class SuperClusterSchema
             .Means("Name of that cluster. An entry for this server's own is skipped."),
         Option.Checked<RemoteClusterOptions>("urls", OptionType.Any, AddUrls).Or("url")
             .Means("One URL or a list, tried in random order: `nats://user:password@host:7222`."),
-        Option.Block<RemoteClusterOptions>("tls", TlsSchema.Lines, (r, entry, reader) => r with { Tls = TlsSchema.Read(TlsSchema.Lines, entry, reader) })
+        Option.Block<RemoteClusterOptions>("tls", TlsSchema.Clusters, (r, entry, reader) => r with { Tls = TlsSchema.Read(TlsSchema.Clusters, entry, reader) })
             .Means("Roots to trust and the certificate to present there. Default: `gateway.tls`."));
 
     private static readonly OptionSchema<SuperClusterOptions> Keys = new(
@@ -40,7 +40,7 @@ internal static class SuperClusterSchema
             .Means("`host:port` that other clusters are told to connect to."),
         Option.Block("authorization", LoginKeys)
             .Means("Credentials between clusters."),
-        Option.Block<SuperClusterOptions>("tls", TlsSchema.Lines, (s, entry, reader) => s with { Tls = TlsSchema.Read(TlsSchema.Lines, entry, reader) })
+        Option.Block<SuperClusterOptions>("tls", TlsSchema.Clusters, (s, entry, reader) => s with { Tls = TlsSchema.Read(TlsSchema.Clusters, entry, reader) })
             .Means("TLS between clusters. Both sides show a certificate."),
         new ConfigOption<SuperClusterOptions>
         {
@@ -49,20 +49,20 @@ internal static class SuperClusterSchema
             Children = RemoteKeys,
             Apply = (s, entry, reader) => s with { Clusters = Merge(reader.ReadList(RemoteKeys, entry, new RemoteClusterOptions(), "name and urls")) },
         }
-            .Means("Other clusters, a block each. One that knows the rest is enough.").ReloadsLines("Clusters"),
+            .Means("Other clusters, a block each. One that knows the rest is enough.").ReloadsClusters("Clusters"),
         Option.Boolean<SuperClusterOptions>("reject_unknown_cluster", (s, value) => s with { RejectsUnknown = value }).Or("reject_unknown")
-            .Means("Neither accept nor dial a cluster that is not in `gateways`.", "false").ReloadsLines("RejectsUnknown"),
+            .Means("Neither accept nor dial a cluster that is not in `gateways`.", "false").ReloadsClusters("RejectsUnknown"),
         Option.Boolean<SuperClusterOptions>("ignore_discovered_servers", (s, value) => s with { IgnoresDiscovered = value })
             .Means("The same, and dial only the URLs in `gateways`, none that other servers name. Not in nats-server.", "false")
-            .ReloadsLines("IgnoresDiscovered"),
+            .ReloadsClusters("IgnoresDiscovered"),
         Option.Int32<SuperClusterOptions>("connect_retries", (s, value) => s with { ConnectRetries = Math.Max(value, 0) })
-            .Means("Further attempts to connect to a cluster that another server named, and that was never reached.", "0").ReloadsLines("ConnectRetries"),
+            .Means("Further attempts to connect to a cluster that another server named, and that was never reached.", "0").ReloadsClusters("ConnectRetries"),
         Option.Boolean<SuperClusterOptions>("connect_backoff", (s, value) => s with { BacksOff = value })
             .Means("Let the pause between attempts grow to 30 seconds instead of 1.", "false"),
         Option.Duration<SuperClusterOptions>("ping_interval", (s, value) => value > TimeSpan.Zero ? s with { PingInterval = value } : s)
-            .Means("Time between PINGs, unless `ping_interval` at the top is shorter. Not in nats-server.", "2s").ReloadsLines("PingInterval"),
+            .Means("Time between PINGs, unless `ping_interval` at the top is shorter. Not in nats-server.", "2s").ReloadsClusters("PingInterval"),
         Option.Int32<SuperClusterOptions>("ping_max", (s, value) => s with { MaxPingsOut = value }).Within(2, int.MaxValue)
-            .Means("Such intervals without a sign of life that end a connection. Not in nats-server.", "3").ReloadsLines("MaxPingsOut"),
+            .Means("Such intervals without a sign of life that end a connection. Not in nats-server.", "3").ReloadsClusters("MaxPingsOut"),
         Option.NotYet<SuperClusterOptions>("write_deadline", OptionType.Duration, WritesWait),
         Option.NotYet<SuperClusterOptions>("write_timeout", OptionType.String, WritesWait));
 
@@ -117,5 +117,6 @@ internal static class SuperClusterSchema
         return options with { Advertise = text.Length == 0 ? null : text };
     }
 
-    private static ConfigOption<T> ReloadsLines<T>(this ConfigOption<T> option, string property) => option.Reloads(Path + property, $"gateway {option.Name}");
+    private static ConfigOption<T> ReloadsClusters<T>(this ConfigOption<T> option, string property) =>
+        option.Reloads(Path + property, $"gateway {option.Name}");
 }

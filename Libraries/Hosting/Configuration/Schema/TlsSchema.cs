@@ -48,8 +48,8 @@ internal static class TlsSchema
         : Option.Boolean<ServerOptions>("insecure", static (options, value) => ChangeClients(options, tls => tls with { SkipVerify = value }))
             .Means("Accept any certificate of the other side. For trials only.", "false")));
 
-    /// <summary>The keys for the lines between clusters.</summary>
-    public static readonly OptionSchema<ServerOptions> Lines = MakeKeys(
+    /// <summary>The keys for the connections between clusters.</summary>
+    public static readonly OptionSchema<ServerOptions> Clusters = MakeKeys(
         ChangeClients,
         Option.Boolean<ServerOptions>("verify_and_map", static (options, value) => ChangeClients(options, tls => tls with { MapUsers = value }))
             .Means("Accept only servers whose certificate names the user of `gateway.authorization`.", "false").Reloads("MapUsers"),
@@ -103,7 +103,9 @@ internal static class TlsSchema
     public static ConfigOption<ServerOptions> Block(OptionSchema<ServerOptions> keys) => MakeBlock(keys, ChangeClients)
         .Means("TLS for clients. INFO comes in the clear, as from nats-server, then the handshake.").Reloads("Gateway.Tls");
 
-    /// <summary>Reads a block with the keys of <see cref="Clients"/>, <see cref="Remotes"/> or <see cref="Lines"/> for another kind of connection.</summary>
+    /// <summary>
+    /// Reads a block with the keys of <see cref="Clients"/>, <see cref="Remotes"/> or <see cref="Clusters"/> for another kind of connection.
+    /// </summary>
     public static TlsOptions Read(OptionSchema<ServerOptions> keys, ConfigEntry entry, SchemaReader reader) =>
         reader.ReadBlock(keys, entry, "tls", ChangeClients(new ServerOptions(), static tls => tls)).Gateway.Tls!;
 

@@ -25,9 +25,9 @@ public sealed class DeliverySenderTests
         async Task<List<ulong>> SendAsync()
         {
             var (order, missing) = (new Relay(), new List<ulong>());
-            RelayedMessages.Add(order, 1, redeliveryCount: 0);
-            RelayedMessages.Add(order, 2, redeliveryCount: 0);
-            Assert.Equal(DeliveryOutcome.Delivered, await sender.SendAsync(new RelayedMessages(order, missing)));
+            RelayOrderMessages.Add(order, 1, redeliveryCount: 0);
+            RelayOrderMessages.Add(order, 2, redeliveryCount: 0);
+            Assert.Equal(DeliveryOutcome.Delivered, await sender.SendAsync(new RelayOrderMessages(order, missing)));
             return missing;
         }
     }

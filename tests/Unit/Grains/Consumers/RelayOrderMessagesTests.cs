@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.Unit.Grains.Consumers;
 
-public sealed class RelayedMessagesTests
+public sealed class RelayOrderMessagesTests
 {
     [Fact]
     public void AnOrder_NamesTheMessagesInTheirOrder()
@@ -14,14 +14,14 @@ public sealed class RelayedMessagesTests
         var order = new Relay();
         foreach (var (sequence, redeliveryCount) in messages)
         {
-            RelayedMessages.Add(order, sequence, redeliveryCount);
+            RelayOrderMessages.Add(order, sequence, redeliveryCount);
         }
 
         Assert.Equal(4, order.Runs.Count);
-        Assert.Equal(9ul, RelayedMessages.LastOf(order));
+        Assert.Equal(9ul, RelayOrderMessages.LastOf(order));
 
         var missing = new List<ulong>();
-        var relayed = new RelayedMessages(order, missing);
+        var relayed = new RelayOrderMessages(order, missing);
         var read = new List<(ulong, uint)>();
         while (relayed.TryPeek(out var sequence, out var redeliveryCount))
         {
