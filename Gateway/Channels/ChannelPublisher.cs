@@ -77,7 +77,7 @@ public sealed partial class ChannelPublisher(
     /// <summary>Whether the channel makes no progress: its last answer was a refusal, or an answer is overdue. Any thread.</summary>
     public bool IsStuck => _isRefused || Waited > PublishBacklog.Timeout;
 
-    /// <summary>The same by the shorter patience of a connection.</summary>
+    /// <summary>Like <see cref="IsStuck"/>, with the shorter timeout for connections between clusters.</summary>
     private bool IsStuckForClusters => _isRefused || Waited >= LongestClusterHold;
 
     private TimeSpan Waited => Volatile.Read(ref _waitingSince) is var since and not 0 ? channels.Time.GetElapsedTime(since) : TimeSpan.Zero;

@@ -17,9 +17,9 @@ public interface IPubAckWriter
     void Write(
         InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict);
 
-    /// <summary>Takes the refusal of publishes that asked for no ack: the verdict on the first of them, and their number.</summary>
+    /// <summary>Reports refused publishes that asked for no ack: the verdict on the first of them, and their number.</summary>
     void OnUnheard(StreamingConnection sender, in PublishVerdict verdict, int count)
     {
-        // A protocol without advisories has the metric and the log.
+        // A protocol without advisories reports them only in the metric and the log.
     }
 }

@@ -9,7 +9,9 @@ namespace Bayou.Gateway.Channels;
 /// <param name="isKept">Whether the records stay in this process.</param>
 internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
 {
-    /// <summary>The lengths before each inbox and id. An inbox is not stored, and as long as <c>max_control_line</c> allows.</summary>
+    /// <summary>
+    /// Size of the two lengths that precede each inbox and id. An inbox is never stored, so it may be as long as <c>max_control_line</c> allows.
+    /// </summary>
     private const int LengthBytes = sizeof(int) + sizeof(ushort);
 
     private readonly RecordBatchBuilder _records = new(encryption, isKept);

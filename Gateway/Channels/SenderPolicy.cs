@@ -7,8 +7,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Knows which messages get a <see cref="SenderHeader"/> for a reason that their publisher does not see: those on the subjects that the configuration names,
-/// and those that NATS Streaming clients publish to the channel of a stream that asks for it. Any thread.
+/// Decides which messages get a <see cref="SenderHeader"/> by settings that their publisher does not see: those on configured subjects, and those that NATS
+/// Streaming clients publish to a stream that asks for it. Any thread.
 /// </summary>
 public sealed class SenderPolicy(IEnumerable<string> subjects)
 {

@@ -50,7 +50,7 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Whether every publish is answered.</summary>
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
-    /// <summary>Grows whenever a publish is not stored, before it counts as answered. For a protocol that has no inbox for each ack.</summary>
+    /// <summary>Counts publishes that were not stored, before they count as answered. For protocols that have no inbox for each ack.</summary>
     public long RefusalCount => Interlocked.Read(ref _refusalCount);
 
     /// <summary>Whether this is a connection from another cluster, which is not held back for a channel that makes no progress.</summary>
@@ -63,8 +63,8 @@ public sealed class StreamingConnection : IOpenRequests
     public Task? Departure => _reader?.Departure;
 
     /// <summary>
-    /// Tracks the connection's messages that other accounts store by their imports. They hold the client back like its own, but their refusals are not its
-    /// concern. On the read loop only.
+    /// Tracks the connection's messages that streams of other accounts capture through imports. They slow the client down like its own, but their refusals are
+    /// not reported to it. On the read loop only.
     /// </summary>
     public StreamingConnection Captured => _captured ??= new StreamingConnection(_reader) { IsOtherCluster = IsOtherCluster };
 
@@ -142,7 +142,7 @@ public sealed class StreamingConnection : IOpenRequests
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
             && (_protocol?.IsDeferring == true || _touched.Exists(static channel => !channel.IsStuck)))
         {
-            // A connection's open bytes include those for stuck channels, so it waits only for the channels of this read.
+            // Another cluster's pending bytes include those for stuck channels, so it waits only for the channels of this read.
             var until = IsOtherCluster && _protocol?.IsDeferring != true
                 ? Task.WhenAny(caughtUp, Task.WhenAll(_touched.ConvertAll(static channel => channel.WhenClusterMayGoOnAsync())))
                 : caughtUp;

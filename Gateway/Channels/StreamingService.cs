@@ -95,7 +95,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>Ends a subscription that the caller has made when the service ends, or its account.</summary>
+    /// <summary>Keeps a subscription of the caller, and ends it when the service or its account ends.</summary>
     public void Keep(SubjectRouter router, InternalSubscription subscription)
     {
         lock (_gate)

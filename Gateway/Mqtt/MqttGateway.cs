@@ -31,7 +31,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
             return null;
         }
 
-        // A client that passes on a message of MQTT with its headers asks for the same QoS, and for nothing else.
+        // A client that republishes an MQTT message with its headers gets the same QoS; the other headers are not taken as requests.
         var asked = MqttHeaders.ReadQos(message.Headers, MqttHeaders.Qos);
         var qos = asked > 0 ? asked : MqttHeaders.ReadQos(message.Headers);
         var retains = MqttHeaders.IsRetained(message.Headers) && HeaderBlock.Find(message.Headers, MqttHeaders.Pub).IsEmpty;
@@ -85,7 +85,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         }
         catch (Exception exception)
         {
-            // The next turn tries again, and a client that is refused for the same reason has it logged as an error.
+            // The next turn tries again. The error is logged when a client is refused for the same reason.
             LogNotOpened(logger, exception, account.Name);
         }
     }

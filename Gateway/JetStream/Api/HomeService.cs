@@ -53,7 +53,7 @@ internal sealed partial class HomeService : IAddressedReceiver
         {
             if (!account.HasJetStream)
             {
-                // An operator's account may have had no client here since the start. It will be known for the next message.
+                // An operator's account may not be loaded yet, if it has had no client here. Load it for the next message.
                 _ = _accounts.LoadAsync(account.Name);
             }
 
@@ -66,7 +66,7 @@ internal sealed partial class HomeService : IAddressedReceiver
         return receiver is not null && HomeAddress.IsOfServer(address) ? _fromServers.GetValue(receiver, static stream => new(stream)) : receiver;
     }
 
-    /// <summary>A stream that is gone, or has other subjects by now, has no responders. A server that is starting cannot tell.</summary>
+    /// <summary>Answers "no responders" for a stream that is gone or has other subjects by now. A server that is still starting cannot know that.</summary>
     private IInternalSubscriber? Refuse(Account account, ReadOnlySpan<byte> key, in PublishedMessage message)
     {
         var replies = _find(account.Name).Replies;

@@ -12,8 +12,8 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.JetStream.Api;
 
 /// <summary>
-/// In a super-cluster: finds the cluster that answers a request. One with an answer in JSON is a call to that cluster, so that its silence becomes an error.
-/// Pulls, acks and direct gets go there as messages, and their answers straight to the client.
+/// In a super-cluster: finds the cluster that answers a request. Requests with a JSON answer are calls to that cluster, so that a timeout becomes an error.
+/// Pulls, acks and direct gets are forwarded as messages, and answered straight to the client.
 /// </summary>
 internal sealed partial class JetStreamApi
 {
@@ -79,7 +79,7 @@ internal sealed partial class JetStreamApi
             await cluster.Introduced;
         }
 
-        // A description is given even if the handover stands, since it says why.
+        // Stream info is answered even during a stalled handover, since it shows the reason.
         var isInfo = request.Operation == ApiOperation.StreamInfo;
         if (await Streams.Account.WaitForHandoverAsync(request.Stream, isInfo ? HandoverQueue.Limit / 4 : HandoverQueue.Limit) is { } move && !isInfo)
         {
@@ -118,7 +118,9 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    /// <summary>Clients would take an error in JSON for a message, or for the confirmation of an ack. This they take for "no responders".</summary>
+    /// <summary>
+    /// Builds a status that clients read as "no responders". They would mistake a JSON error for a message, or for the confirmation of an ack.
+    /// </summary>
     private static ApiReply OutOfReach(string cluster) => ApiReply.Status($"503 Cluster {cluster} Is Out Of Reach");
 
     /// <summary>Sends a pull or a direct get.</summary>
@@ -175,8 +177,8 @@ internal sealed partial class JetStreamApi
             return await ForwardAsync(cluster, home, request, call);
         }
 
-        // The stream may have left meanwhile, or another cluster may have been first to create it. A request for one that was deleted meanwhile must
-        // not reach its namesake.
+        // The stream may have moved meanwhile, or another cluster may have created it first. A request for a stream that was deleted meanwhile must not reach
+        // another of the same name.
         var answer = await HandleHereAsync(request, call, replyTo);
         return ErrorCodeOf(answer) is var code && (code == ApiErrors.StreamNotFound.ErrorCode || code == ApiErrors.StreamNameExist.ErrorCode)
             && Streams.Account.FindElsewhere(request.Stream) is { } other
@@ -195,7 +197,7 @@ internal sealed partial class JetStreamApi
             return Conclude(call, ApiAnswer.Refuse(request.Operation, ApiErrors.HomeNotAvail(home)));
         }
 
-        // The home has had this cluster store the change, and the client's next publish counts on it.
+        // The home has already made this cluster store the change. Load it now, since the client's next publish depends on it.
         if (request.Operation is ApiOperation.StreamCreate or ApiOperation.StreamUpdate or ApiOperation.StreamDelete && !ApiAnswer.IsRefusal(answer))
         {
             await cluster.Stored.CatchUpAsync();

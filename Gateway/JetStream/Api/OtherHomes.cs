@@ -7,7 +7,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Api;
 
-/// <summary>Carries the calls between the two homes of a moving stream, whose content is a matter of their silos.</summary>
+/// <summary>Carries the calls between the two homes of a moving stream. Only their silos interpret the content.</summary>
 internal sealed class OtherHomes : IOtherHomes
 {
     private const string Verb = "JS_MOVE";

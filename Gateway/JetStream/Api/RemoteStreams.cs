@@ -10,7 +10,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Api;
 
-/// <summary>Gives the streams that copy from other JetStreams the client, and the rules, of their account.</summary>
+/// <summary>Gives streams that copy from another JetStream a client in their account, and that account's rules.</summary>
 internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFactory grains, StoredMessages stored, string? domain, TimeProvider time)
     : IRemoteStreams
 {

@@ -41,7 +41,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     /// <summary>Whether consumers without acks have the long subjects too, which the mirrors of nats-server before 2.14 cannot read.</summary>
     public bool IsAlwaysLong { get; init; }
 
-    /// <summary>Gives the means to read a stream's present mark, by the stream's name; null for a cluster by itself.</summary>
+    /// <summary>Returns a function that reads a stream's current mark, by the stream's name; null outside a super-cluster.</summary>
     public Func<string, Func<StreamMark>>? Marks { get; init; }
 
     /// <summary>Acknowledges a consumer's messages up to a sequence, for a client that has answered flow control.</summary>
@@ -234,7 +234,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             using var payload = receivers._stored.OpenPayload(message);
             if (!receivers._stored.CanRead(payload))
             {
-                // A gateway that has missed a change of keys is no receiver: its client would acknowledge a body that it never got.
+                // A gateway that has missed a change of keys cannot decrypt. It must not deliver, or its client would acknowledge a body that it never got.
                 return false;
             }
 
@@ -357,7 +357,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             var number = Interlocked.Increment(ref receivers._questionCount);
             var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{receivers.Place}{consumer.Stream}.{consumer.Name}.{number}");
 
-            // The answer travels by interest and may acknowledge messages, so a namesake in another cluster must not wait on the same subject.
+            // The answer is routed by interest and may acknowledge messages, so a stream of the same name in another cluster must use another subject.
             subject += _readMark is null ? "" : $"-{_readMark()}";
             _question = new Question(receivers._router, subject, OnAnswer);
             Publisher.Publish(new PublishedMessage

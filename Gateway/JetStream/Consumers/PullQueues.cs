@@ -10,7 +10,9 @@ namespace Bayou.Gateway.JetStream.Consumers;
 /// </summary>
 internal sealed class PullQueues(TimeProvider time)
 {
-    /// <summary>A pull that has waited this long for one that fails, fails too. Otherwise the pulls for an absent stream would take turns to fail.</summary>
+    /// <summary>
+    /// A pull that has waited this long behind a failing one fails with it. Otherwise the pulls for an absent stream would time out one after the other.
+    /// </summary>
     private static readonly TimeSpan SharesFailureAfter = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();

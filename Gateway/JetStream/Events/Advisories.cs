@@ -60,7 +60,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
         });
     }
 
-    /// <summary>Announces that a message stays in its stream because the one for its dead letter does not take it.</summary>
+    /// <summary>Announces that a message stays in its stream because the dead letter stream refuses it.</summary>
     public void TellLetterRefused(ConsumerSettings consumer, ulong sequence, string reason) => Send(
         "DEAD_LETTER_REFUSED",
         Create("dead_letter_refused", consumer.Stream, consumer.Name) with

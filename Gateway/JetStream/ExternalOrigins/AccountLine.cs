@@ -32,7 +32,7 @@ internal sealed class AccountLine(Func<(SubjectRouter Router, InternalPublishers
         return Task.FromResult(outcome.ReceiverCount > 0);
     }
 
-    /// <summary>Parts of a subject come from a stream's owner and from the other side, and no parser of this server has seen them.</summary>
+    /// <summary>Checks and encodes a subject. Its parts come from a stream's owner and from the other server, and no parser here has validated them.</summary>
     private static byte[] Encode(string subject) =>
         Encoding.UTF8.GetBytes(subject) is { Length: <= 3000 } bytes && SubjectRules.IsValid(bytes) && !subject.AsSpan().ContainsAny(" \t\r\n")
             ? bytes

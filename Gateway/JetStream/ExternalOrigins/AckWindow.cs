@@ -1,13 +1,13 @@
 namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>
-/// Chooses the <c>max_ack_pending</c> of a consumer whose acks are the answers to its flow control. nats-server asks for one only at that limit, and after a
-/// cut it sends all unacknowledged messages again. A connection that never lasts for a whole window would bring the same messages for ever, so the window
-/// shrinks to what the connection carries, and grows again once the connection holds.
+/// Chooses the <c>max_ack_pending</c> of a consumer that takes answers to flow control as acks. nats-server asks for an answer only at that limit, and after a
+/// disconnect it sends all unacknowledged messages again. A connection that never lasts for a whole window would repeat the same messages for ever, so the
+/// window shrinks to what gets through, and grows again once the connection is stable.
 /// </summary>
 internal sealed class AckWindow
 {
-    /// <summary>The window of an origin that is asked for none.</summary>
+    /// <summary>The window that an origin uses if none is requested.</summary>
     private const int UsualSize = 1000;
 
     private const int Step = 4;

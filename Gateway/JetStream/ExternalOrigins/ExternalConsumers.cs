@@ -6,8 +6,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>
-/// Sets up the consumer by which a stream reads an external origin. Where acks remove messages that must be a consumer which lasts and waits for acks.
-/// nats-server 2.14 and Bayou make one by themselves if asked for <c>sourcing</c>; on an older server it is made from here. One caller at a time.
+/// Sets up the consumer through which a stream reads an external origin. If acks remove messages there, it must be durable and wait for acks. nats-server 2.14
+/// and Bayou create it themselves when asked for <c>sourcing</c>; for older servers this class does. One caller at a time.
 /// </summary>
 internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, StreamSource origin, string? domain)
 {
@@ -45,7 +45,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             return (await PushSession.BeginAsync(api, origin.Name, await ResetPreparedAsync(end), external.Deliver, after, newest), after);
         }
 
-        // Asking for all that is newer than the last copied message shows an origin that was replaced: it has such messages under copied sequences.
+        // Asking by time reveals an origin that was replaced: it has newer messages under sequences that are already copied.
         var from = since > 0 ? since : newest > 0 ? newest + TimeSpan.NanosecondsPerTick : 0;
         var (consumer, config) = await CreateAsync(after, from, end);
         if (since == 0 && from > 0 && config.AckPolicy == AckPolicy.None && consumer.Delivered.Stream > after)
@@ -77,7 +77,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
         }
     }
 
-    /// <summary>Deletes the consumers that would last. A prepared one is its owner's.</summary>
+    /// <summary>Deletes the durable consumers, except one that the origin's owner has prepared.</summary>
     public Task LeaveAsync() =>
         IsPrepared ? Task.CompletedTask : Task.WhenAll(DeleteAsync(_name), DeleteAsync(AckingName), DeleteAsync(KeepingName));
 
@@ -148,7 +148,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
         }
         else if (config is { AckPolicy: AckPolicy.FlowControl } && !_hasReplacedOlder)
         {
-            // The other server may have been upgraded. The consumer from before would keep its messages for ever.
+            // The other server may have been upgraded. The consumer that was made for its old version would keep messages there for ever.
             _hasReplacedOlder = true;
             await DeleteAsync(AckingName);
         }
@@ -179,7 +179,10 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     private async Task<bool> HasAckingAsync(RemoteConsumer answer, CancellationToken end) => answer.Error?.ErrorCode is 10099 or 10100
         && (await api.AskAsync<RemoteConsumer>($"CONSUMER.INFO.{origin.Name}.{AckingName}", "", end)).Error is null;
 
-    /// <summary>Only a new consumer is sure to send the unacknowledged messages in order. Meanwhile another keeps those of a stream of interest.</summary>
+    /// <summary>
+    /// Creates the consumer again, since only a new one is sure to send unacknowledged messages in order. On an interest stream, a second consumer keeps them
+    /// meanwhile.
+    /// </summary>
     private async Task<RemoteConsumer> CreateAckingAsync(ConsumerConfig wanted, CancellationToken end)
     {
         var lasting = new ConsumerConfig { AckPolicy = AckPolicy.Explicit, FilterSubject = wanted.FilterSubject, FilterSubjects = wanted.FilterSubjects };

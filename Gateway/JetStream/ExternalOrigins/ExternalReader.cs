@@ -13,14 +13,14 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     private static readonly TimeSpan Silence = 3 * PushSession.Heartbeat;
 
     /// <summary>
-    /// A consumer is given up if not even that is answered for so long. The limit grows if the request for the next one times out too, because then a large
-    /// message, or the messages of another copy, may be filling a slow connection.
+    /// A consumer is given up if that question has no answer for this long. The limit grows if creating the next consumer times out too, since a large message
+    /// or another copy may then be filling a slow connection.
     /// </summary>
     private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The shortest time between two consumers, for each of which the other server has some work.</summary>
+    /// <summary>Minimum time between the creation of two consumers, since each costs the other server some work.</summary>
     private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(500);
 
     private CancellationTokenSource _return = new();
@@ -108,8 +108,8 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     }
 
     /// <summary>
-    /// Whether an origin has replaced the one that was copied, where the times of its messages may not show that. Another creation time alone is no proof:
-    /// nats-server may move it forward in a restart, but the last message of the same stream is never older than its copy.
+    /// Whether the origin was replaced by another stream, in cases where the times of its messages do not show it. A different creation time alone is no proof,
+    /// since nats-server may move it forward in a restart. But the last message of the same stream is never older than its copy.
     /// </summary>
     internal static bool IsAnother(RemoteStream stream, ulong after, long newest, long created) =>
         UnixTime.ToNanoseconds(stream.Created) is var found && created != 0 && found != created && stream.State is var state
@@ -166,7 +166,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
             return new StreamExcerpt([.. messages.Select(stored.Seal)], messages[^1].Sequence, pendingCount) { IsOfWorkQueue = session.Acknowledges };
         }
 
-        // Only a session that was over before the read is sure to have given all that it had.
+        // A session is known to be drained only if it had ended before this read.
         if (wasOver)
         {
             await RewindAsync();

@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>
 /// The deliveries of one push consumer on another server, from their arrival until they are stored. Core NATS may lose any of them, so their numbers are
-/// checked, and nothing behind a missing one is taken. Acks and answers to flow control are due only when all before them is stored. Any thread.
+/// checked, and nothing after a gap is accepted. Acks and answers to flow control are sent only when all earlier messages are stored. Any thread.
 /// </summary>
 /// <param name="consumer">The consumer as it was when it had no subscriber yet.</param>
 /// <param name="acks">The consumer's ack policy.</param>
@@ -105,7 +105,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
             }
         }
 
-        // Such an ack holds for all messages before it.
+        // This kind of ack also covers all earlier messages.
         var last = due.FindLast(static answer => answer.IsOptional);
         due.RemoveAll(answer => answer.IsOptional && !ReferenceEquals(answer, last));
         return due;
@@ -160,7 +160,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
     {
         if (!status.Headers.AsSpan().StartsWith("NATS/1.0 100"u8))
         {
-            // Any other status says that the consumer is deleted, or has another leader. A message without one is a stranger's.
+            // Any other status means that the consumer is deleted or has another leader. A message without a status is not from the consumer, and is ignored.
             return !HeaderBlock.HasStatus(status.Headers);
         }
 
@@ -172,7 +172,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
         var missed = HeaderBlock.FindText(status.Headers, "Nats-Consumer-Stalled"u8);
         _stalledCount = missed is not null && _messageCount == 0 ? _stalledCount + 1 : 0;
 
-        // The server answers in the stream's name, so the other side must not be able to choose any subject for that.
+        // The answer is published with the stream's rights, so the other side must not be free to choose its subject.
         var subject = missed ?? Encoding.UTF8.GetString(status.ReplyTo);
         if (subject.Split('.') is ["$JS", "FC", ..] or ["_GR_", _, _, "$JS", "FC", ..] or ["_R_", ..])
         {

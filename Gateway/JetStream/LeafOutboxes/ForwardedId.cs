@@ -4,15 +4,15 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>
-/// The id by which a hub recognises a message that is forwarded again: <c>outbox.sequence.timestamp</c>. The time keeps sites apart that began with copies of
-/// one disk. A publisher's own id stays, and this one then goes into a header of its own.
+/// The id by which a hub recognises a message that is forwarded again: <c>outbox.sequence.timestamp</c>. The timestamp distinguishes sites that started from
+/// copies of one disk. If the publisher gave an id, that stays, and this one goes into a separate header.
 /// </summary>
 internal static class ForwardedId
 {
     public static string Of(long outbox, StoredMessage message) =>
         string.Create(CultureInfo.InvariantCulture, $"{outbox:x}.{message.Sequence}.{message.Timestamp:x}");
 
-    /// <summary>The headers with which a message goes to the hub. Its expectations were about the outbox, which has judged them.</summary>
+    /// <summary>Builds the headers with which a message goes to the hub. Expectation headers are dropped, since the outbox has already checked them.</summary>
     public static byte[] Add(long outbox, StoredMessage message)
     {
         var name = HeaderBlock.Find(message.Headers, "Nats-Msg-Id"u8).IsEmpty ? "Nats-Msg-Id" : "Bayou-Forwarded";

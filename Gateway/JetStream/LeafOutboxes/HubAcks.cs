@@ -27,7 +27,7 @@ internal sealed class HubAcks(TimeProvider time)
         return Encoding.ASCII.GetBytes(_inbox + sequence.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Takes an answer, unless it is that of an ordinary subscriber. If too many wait it is dropped, and its message sent again.</summary>
+    /// <summary>Queues an answer, unless it comes from an ordinary subscriber. If too many wait it is dropped, and its message is sent again.</summary>
     public void Take(LineMessage answer)
     {
         if (answer.Subject.Length > _inbox.Length && Utf8Parser.TryParse(answer.Subject.AsSpan(_inbox.Length), out ulong sequence, out _)
@@ -66,7 +66,7 @@ internal sealed class HubAcks(TimeProvider time)
         return hasRead;
     }
 
-    /// <summary>The same, but waits up to <paramref name="limit"/> for the first.</summary>
+    /// <summary>Like <see cref="Read"/>, but waits up to <paramref name="limit"/> for the first answer.</summary>
     public async Task<bool> ReadAsync(TimeSpan limit, CancellationToken end)
     {
         using var timeout = new CancellationTokenSource(limit, time);

@@ -104,10 +104,10 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     public ValueTask DisposeAsync() => api.DisposeAsync();
 
-    /// <summary>Clients make their ordered consumers and watchers again by themselves.</summary>
+    /// <summary>Whether a consumer is worth copying. Clients recreate their ordered consumers and watchers themselves.</summary>
     private static bool Lasts(ConsumerConfig config) => config is not { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true };
 
-    /// <summary>Only the floor of a consumer's acks can be asked for. A work queue has removed the acknowledged messages above it.</summary>
+    /// <summary>Whether acknowledged messages may be delivered again, since only the ack floor can be read. A work queue has removed those above it.</summary>
     private static bool Repeats(RemoteConsumer consumer, OldStream stream) => consumer.AckPendingCount > 0
         && consumer.Delivered.Stream - consumer.AckFloor.Stream > consumer.AckPendingCount
         && MovingStreams.ReadStream(stream.Config).Retention != RetentionPolicy.WorkQueue;

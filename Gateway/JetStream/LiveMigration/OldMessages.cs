@@ -83,7 +83,7 @@ internal static class OldMessages
         var consumer = await api.PutConsumerAsync(stream.Name, config, end);
         if (consumer.Error is not null)
         {
-            // The limits of the stream or the account leave no room for it. Requests for single messages get there too.
+            // The limits of the stream or the account allow no further consumer. Requests for single messages work without one.
             yield break;
         }
 

@@ -72,7 +72,7 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(value.UtcDateTime);
 
-    /// <summary>The end of the year 9999, by which clients mean "never", has no next tick.</summary>
+    /// <summary>Rounds up, except at the end of the year 9999, which clients use for "never" and which has no next tick.</summary>
     private static DateTimeOffset RoundUp(DateTimeOffset time, string text) =>
         PartOfTick(text).Length > 0 && Math.Max(time.Ticks, time.UtcTicks) < DateTime.MaxValue.Ticks ? time.AddTicks(1) : time;
 }

@@ -94,7 +94,7 @@ internal sealed partial class ApiJson : JsonSerializerContext
         }
     }
 
-    /// <summary>Reads a body that <see cref="RequestBodies"/> has let pass. One that is no object asks for nothing.</summary>
+    /// <summary>Reads a body that <see cref="RequestBodies"/> has accepted. A body that is not an object counts as an empty request.</summary>
     public static T Read<T>(ReadOnlySpan<byte> body)
         where T : class, new() => IsStructured(body) ? JsonSerializer.Deserialize(body, TypeOf<T>())! : new T();
 

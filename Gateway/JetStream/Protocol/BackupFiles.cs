@@ -25,7 +25,7 @@ internal sealed record ArchivedChannel
     public MirroredDurable[] Durables { get; init => field = value ?? []; } = [];
 }
 
-/// <summary>The file of a backup that has what its stream knew beside its messages. nats-server and earlier versions ignore it.</summary>
+/// <summary>The file of a backup with the state that a stream has beside its messages. nats-server and earlier versions ignore it.</summary>
 internal sealed record ArchivedMemory
 {
     public const string File = "memory.json";

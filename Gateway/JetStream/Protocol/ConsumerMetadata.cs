@@ -3,7 +3,9 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
-/// <summary>Reads the metadata keys that order a consumer by key and give it dead letters. A wrong value, as released servers stored it, means none.</summary>
+/// <summary>
+/// Reads the metadata keys that order a consumer by key and give it dead letters. An invalid value, which older releases may have stored, means none.
+/// </summary>
 internal static class ConsumerMetadata
 {
     public const string OrderBy = "bayou.order_by";

@@ -50,7 +50,7 @@ internal readonly ref struct FastReply
         return token;
     }
 
-    /// <summary>Reads a number; 0 for anything else, and for the largest one, which no number could follow.</summary>
+    /// <summary>Parses a number; 0 for invalid text, and for the maximum value, which has no successor.</summary>
     private static ulong NumberOf(ReadOnlySpan<byte> token) =>
         Utf8Parser.TryParse(token, out ulong number, out var length) && length == token.Length && number < ulong.MaxValue ? number : 0;
 }

@@ -41,7 +41,7 @@ internal sealed class Listing
             ? entries
             : throw new IOException("a list of streams has an entry that is not valid");
 
-    /// <summary>The parts that a reader with these digests lacks.</summary>
+    /// <summary>Returns the parts whose digests differ from the reader's.</summary>
     public Dictionary<int, byte[]> Without(ulong[] digests) =>
         Enumerable.Range(0, PartCount).Where(part => Digests[part] != digests.ElementAtOrDefault(part)).ToDictionary(static part => part, part => Parts[part]);
 

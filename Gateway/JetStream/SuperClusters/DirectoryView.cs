@@ -57,23 +57,23 @@ public sealed class DirectoryView
 
     public IReadOnlyList<DirectoryConflict> Conflicts => _conflicts;
 
-    /// <summary>The streams that this cluster's clients get, one for each key.</summary>
+    /// <summary>The stream that this cluster's clients see under each key.</summary>
     internal IEnumerable<DirectoryEntry> Chosen => _chosen.Values;
 
-    /// <summary>The stream that this cluster's clients get under a key; null for none.</summary>
+    /// <summary>Finds the stream that this cluster's clients see under a key; null for none.</summary>
     public DirectoryEntry? Find(string key) => _chosen.GetValueOrDefault(key);
 
-    /// <summary>The streams with a key that have moved, also those that this cluster's clients do not get.</summary>
+    /// <summary>Finds the moved streams with a key, including those that are hidden from this cluster's clients.</summary>
     internal IEnumerable<DirectoryEntry> FindMoved(string key) => _moved[key];
 
-    /// <summary>The streams of an account in the other clusters, also those that this cluster's clients do not get.</summary>
+    /// <summary>Finds the streams of an account in the other clusters, including those that are hidden from this cluster's clients.</summary>
     internal IEnumerable<DirectoryEntry> FindElsewhere(string account) => _accounts[account].Where(entry => entry.Home != Own);
 
     internal IEnumerable<DirectoryEntry> FindMirrors(string key) => _mirrors[key];
 
     /// <summary>
-    /// Why one of this cluster's streams cannot move; null if it can. An origin whose acks remove messages knows a copy of its own cluster in another way than
-    /// one elsewhere, and in between would drop what the copy lacks.
+    /// Why one of this cluster's streams cannot move; null if it can. A work queue or interest stream tracks a mirror or source in its own cluster differently
+    /// from a remote one, and during the move would drop messages that are not copied yet.
     /// </summary>
     internal string? FindObstacleToMove(string key)
     {
@@ -86,7 +86,7 @@ public sealed class DirectoryView
         return _conflicts.Find(conflict => conflict.Older.Key == key || conflict.Younger.Key == key)?.ToString() ?? copying.FirstOrDefault();
     }
 
-    /// <summary>The subjects of other streams that take a message in place of this one.</summary>
+    /// <summary>Finds the subjects of other streams that overlap this one's and take precedence over it.</summary>
     internal IEnumerable<string> FindPreferredSubjects(string key) => _preferred.GetValueOrDefault(key, []).SelectMany(static entry => entry.Subjects);
 
     private void FindOverlaps(IEnumerable<DirectoryEntry> entries)

@@ -7,14 +7,14 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// </summary>
 internal static class HomeAddress
 {
-    /// <summary>A message is passed on by a cluster that is not the home any more, but two that disagree must not do so for ever.</summary>
+    /// <summary>A stream's former home forwards its messages. This limit stops a loop between two clusters that disagree on the home.</summary>
     public const int MaxHops = 3;
 
     private static readonly byte[][] OfRequests = [.. Enumerable.Range(0, MaxHops + 1).Select(static hops => new[] { (byte)'R', (byte)('0' + hops) })];
 
     public static byte[] OfPublish(string key, int hops) => [(byte)'P', (byte)('0' + hops), .. Encoding.UTF8.GetBytes(key)];
 
-    /// <summary>The address of what a server publishes itself, such as an advisory, which a stream must not take for a client's imitation.</summary>
+    /// <summary>The address for messages that a server publishes itself, such as advisories. It lets the stream tell them from a client's imitation.</summary>
     public static byte[] OfServerPublish(string key, int hops) => [(byte)'S', .. OfPublish(key, hops).AsSpan(1)];
 
     public static bool IsOfServer(ReadOnlySpan<byte> address) => address is [(byte)'S', ..];

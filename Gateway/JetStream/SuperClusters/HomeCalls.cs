@@ -18,7 +18,7 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
     /// <summary>The clusters that can be called, nearest first.</summary>
     public IEnumerable<string> InReach => mesh.Clusters.Select(static cluster => cluster.Name).Where(Reaches);
 
-    /// <summary>The configured clusters that have yet to be reached, and so may have streams that this one has never heard of.</summary>
+    /// <summary>Whether a configured cluster has not been reached yet, and so may have streams that are unknown here.</summary>
     public bool AreSomeUnmet => mesh.Clusters.Any(static cluster => cluster is { IsConfigured: true, Terms: null });
 
     /// <summary>Whether messages may come from a cluster that does not share this one's JetStream.</summary>
@@ -29,7 +29,9 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
     /// <summary>Whether a cluster shares this one's JetStream, or may do so when it is in reach.</summary>
     public bool Knows(string cluster) => mesh.Clusters.Any(known => known.Name == cluster && known.Terms is null or { SharesJetStream: true });
 
-    /// <summary>Has any server of a cluster answer. Null if it is out of reach, cannot answer, or is too late; it may have acted all the same.</summary>
+    /// <summary>
+    /// Calls any server of a cluster. Null if the cluster is out of reach, cannot answer, or times out; the call may still have taken effect.
+    /// </summary>
     public async Task<byte[]?> CallAsync(string cluster, string verb, byte[] body, TimeSpan timeout)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
@@ -64,7 +66,9 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
         return isQueued;
     }
 
-    /// <summary>Reads a publisher more slowly while the connection to a cluster is filling up, before that refuses messages. On its read loop only.</summary>
+    /// <summary>
+    /// Slows a publisher down while the connection to a cluster fills up, before it starts to refuse messages. On the publisher's read loop only.
+    /// </summary>
     public void HoldBack(IPublisher publisher, string cluster)
     {
         var room = settings.Options.MaxPendingBytes / 4;

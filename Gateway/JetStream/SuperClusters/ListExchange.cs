@@ -6,21 +6,21 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
 /// <summary>
-/// Fetches the lists of the other clusters, and gives them this one's. Any server of either side may do so at any time, and still a list never goes back: the
-/// reader notes the versions of its rows, the home reads its list behind a barrier, and a row is written only if it still has the noted version.
+/// Fetches the lists of the other clusters, and serves this one's. Any server may do so at any time, yet an older list never replaces a newer one: the reader
+/// notes the versions of its rows, the home reads its list behind a barrier, and a row is written only if its version is unchanged.
 /// </summary>
 internal sealed partial class ListExchange
 {
     private const string ListVerb = "JS_LIST";
     private const string LookVerb = "JS_LOOK";
 
-    /// <summary>Tries of one comparison, of which each but the last has lost to another server of this cluster.</summary>
+    /// <summary>Attempts of one comparison. An attempt is repeated when another server of this cluster has written the rows first.</summary>
     private const int MaxTries = 8;
 
     /// <summary>Long enough for a large list on a slow connection. A connection that is dead ends the call earlier.</summary>
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>With the wait for a claim, less than the five seconds that clients wait for an answer.</summary>
+    /// <summary>Together with the wait for a claim, this stays below the five seconds that clients wait for an answer.</summary>
     private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly ConcurrentDictionary<string, Comparison> _comparisons = new(StringComparer.Ordinal);
@@ -43,7 +43,7 @@ internal sealed partial class ListExchange
         });
     }
 
-    /// <summary>This cluster's entries as this server knows them, which is enough to tell that a reader lacks nothing.</summary>
+    /// <summary>Sets this cluster's entries as this server knows them. They may be stale, and serve only to tell a reader that nothing has changed.</summary>
     public void Offer(DirectoryEntry[] own) => _listing = new(() => new Listing(own));
 
     /// <summary>This cluster's entries, with all changes that were made before this call.</summary>
@@ -51,7 +51,9 @@ internal sealed partial class ListExchange
         (await LeaderCalls.RetryAsync(_time, () => _grains.GetGrain<IDirectoryGrain>(0).ListOwnAsync()))
         .Select(stream => DirectoryEntry.Of(stream, _own)).OfType<DirectoryEntry>();
 
-    /// <summary>Has the clusters in reach store this one's list, and waits a moment for that. Those that miss it ask within a second of their own.</summary>
+    /// <summary>
+    /// Asks the clusters in reach to store this one's list, and waits briefly. A cluster that misses the announcement asks by itself within a second.
+    /// </summary>
     public Task AnnounceAsync() => Task.WhenAll(_calls.InReach.Select(cluster => _calls.CallAsync(cluster, LookVerb, [], AnnounceTimeout)));
 
     /// <summary>Stores what has changed in a cluster's list; false if that has failed. Callers share a comparison that begins after their call.</summary>

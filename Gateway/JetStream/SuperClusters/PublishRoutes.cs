@@ -11,8 +11,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
 /// <summary>
-/// Subscribes to the subjects of the streams that this cluster does not serve, and sends each publish to the stream's home. The client's server chooses one
-/// home, where interest would bring a message to every cluster that claims its subject. Changed under the directory's lock; read on any thread.
+/// Subscribes to the subjects of the streams that this cluster does not serve, and sends each publish to the stream's home. The client's server picks one home,
+/// since routing by interest would deliver to every cluster that claims the subject. Changed under the directory's lock; read on any thread.
 /// </summary>
 internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain)
 {
@@ -46,7 +46,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         }
     }
 
-    /// <summary>Sets or ends the route of a stream, in one step with a change of its own subscriptions: no publish goes both ways, or neither.</summary>
+    /// <summary>
+    /// Sets or removes a stream's route atomically with the change of its local subscriptions, so that each publish takes exactly one of the two paths.
+    /// </summary>
     public void Swap(
         string key, DirectoryEntry? entry, SubjectRouter router, IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
     {
@@ -128,7 +130,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
         public IDisposable? Acks { get; }
 
-        /// <summary>By the number of clusters that a message has passed.</summary>
+        /// <summary>The senders, indexed by the number of clusters that a message has passed.</summary>
         public Sender[] Senders { get; }
 
         public InternalSubscription[] Subscriptions { get; }

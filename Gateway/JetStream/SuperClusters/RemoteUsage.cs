@@ -4,7 +4,9 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
-/// <summary>Asks the other clusters what an account stores there. One that does not answer counts with its last answer, or else with its list.</summary>
+/// <summary>
+/// Asks the other clusters what an account stores there. For a cluster that does not answer, its last answer is used, or else its list of streams.
+/// </summary>
 internal sealed class RemoteUsage
 {
     private const string Verb = "JS_USAGE";
@@ -23,7 +25,7 @@ internal sealed class RemoteUsage
             DirectoryJson.Write(await grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(Encoding.UTF8.GetString(account))));
     }
 
-    /// <summary>Costs no call for an account whose streams are all in this cluster.</summary>
+    /// <summary>Sums an account's usage in the other clusters. Makes no call if all its streams are in this one.</summary>
     public async Task<AccountUsage[]> SumAsync(string account) =>
     [
         .. (await Task.WhenAll(_directory.View.FindElsewhere(account).GroupBy(static entry => entry.Home, StringComparer.Ordinal)

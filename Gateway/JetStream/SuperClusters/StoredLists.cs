@@ -3,7 +3,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
-/// <summary>The lists of the other clusters, as this cluster's metadata have them. They outlive a restart in the middle of a split. Any thread.</summary>
+/// <summary>The lists of the other clusters, as stored in this cluster's metadata, so that they survive a restart during a network split. Any thread.</summary>
 internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
 {
     /// <summary>The grain answers a watch within a second.</summary>
@@ -12,11 +12,11 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Cluster, int Part), Part> _parts = [];
 
-    /// <summary>Parts that this server has fetched while the cluster's format level lets it store none. They count in place of the stored ones.</summary>
+    /// <summary>Parts that were fetched while the format level is too low to store them. They override the stored ones.</summary>
     private readonly Dictionary<(string Cluster, int Part), Part> _unstored = [];
     private ulong _version;
 
-    /// <summary>Raised after a change, before the call that has brought it returns.</summary>
+    /// <summary>Raised after a change, before the call that caused it returns.</summary>
     public Action? Changed { get; set; }
 
     public DirectoryEntry[] Entries
@@ -41,10 +41,10 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
         }
     }
 
-    /// <summary>Takes the next change, or returns after a short wait.</summary>
+    /// <summary>Applies the next change of the stored lists, or returns after a short wait.</summary>
     public async Task WatchAsync(CancellationToken stopping)
     {
-        // A watch that went through a server which is gone would take ten seconds to fail. An answer that is only late is still taken.
+        // A watch through a dead server would take ten seconds to fail, so the wait is limited. A late answer is still applied.
         var watching = TakeNextAsync();
         watching.Ignore();
         await watching.WaitAsync(WatchTimeout, time, stopping);
@@ -52,7 +52,7 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
         async Task TakeNextAsync() => Take(await Grain.WatchAsync(Volatile.Read(ref _version)));
     }
 
-    /// <summary>Takes everything that any server of this cluster has stored before this call.</summary>
+    /// <summary>Loads everything that any server of this cluster has stored before this call.</summary>
     public async Task CatchUpAsync() => Take(await LeaderCalls.RetryAsync(time, () => Grain.ReadAsync(Volatile.Read(ref _version))));
 
     /// <summary>Replaces parts that still have the described versions; false if one had another.</summary>
@@ -117,7 +117,7 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
 
             if (news.Length > 0)
             {
-                // Under the lock, so that a caller that finds nothing new has also waited for the effect of another's news.
+                // Under the lock, so that a concurrent caller that finds no change returns only after this one has taken effect.
                 Changed?.Invoke();
                 Volatile.Write(ref _version, news.Max(static row => row.Version));
             }

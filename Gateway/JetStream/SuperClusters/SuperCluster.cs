@@ -131,7 +131,9 @@ internal sealed partial class SuperCluster
         void Compare() => _ = CompareAllAsync();
     }
 
-    /// <summary>Programs start with their servers, and create their streams at once in every region.</summary>
+    /// <summary>
+    /// Fetches the other clusters' lists at the start, since programs that start with their servers create their streams in all regions at once.
+    /// </summary>
     private async Task IntroduceAsync(CancellationToken stopping)
     {
         using var deadline = new CancellationTokenSource(Introduction, _time);

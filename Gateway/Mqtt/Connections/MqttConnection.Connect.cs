@@ -88,7 +88,7 @@ internal sealed partial class MqttConnection
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
 
-        // Before there is a session to save: without its subscriptions it would lose them.
+        // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.
         var end = Array.Exists(stored.Record!.Subscriptions, static one => one.ReadsLog) ? await account.Stores.Log.ReadEndAsync() : 0;
         _output.Hold();
         var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail);
@@ -133,8 +133,8 @@ internal sealed partial class MqttConnection
         Options.Mqtt.MaxSessionExpiry is { Ticks: > 0 } limit ? (uint)Math.Min(seconds, Math.Ceiling(limit.TotalSeconds)) : seconds;
 
     /// <summary>
-    /// Checks a will now, since any server may have to publish it, and without its client. So the subjects on which the server would take it for its own
-    /// message are refused. Like a message, a will that the user may not publish is dropped in version 3.1.1.
+    /// Checks a will at once, since any server may have to publish it later without its client. Subjects on which it would pass for the server's own message
+    /// are refused. In version 3.1.1 a will that the user may not publish is dropped, like a message.
     /// </summary>
     private WillRecord? ReadWill(WillPacket? will)
     {

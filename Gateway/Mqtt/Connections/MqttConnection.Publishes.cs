@@ -12,9 +12,9 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.Mqtt.Connections;
 
 /// <summary>
-/// The client's publishes. Those of one read are a round: they are acknowledged together, once the log and every stream that captures one of them have
-/// stored them all. Most are dispatched as they are parsed. Two kinds are held until the store has done something first, and those behind them with them:
-/// a retained message, which a new subscription must either find or be sent; and one of QoS 2, whose packet id a lasting session must know after a crash.
+/// The client's publishes. Those of one read form a round, which is acknowledged once the log and all capturing streams have stored it. Most are dispatched as
+/// they are parsed. Two kinds wait for a write to the store first, and hold up those behind them: a retained message, so that no new subscription misses it,
+/// and one of QoS 2, whose packet id a persistent session must know after a crash.
 /// </summary>
 internal sealed partial class MqttConnection
 {
@@ -84,7 +84,7 @@ internal sealed partial class MqttConnection
             _acks.Add(new AckPacket(packet.Qos == 1 ? PacketKind.PubAck : PacketKind.PubRec, packet.Id));
         }
 
-        // The rights to a mapped subject are those to its destination.
+        // For a mapped subject, permissions are checked against the destination.
         var isMapped = Connection.Account.Router.Tree.IsMapped(subject);
         if (IsReserved(subject) || (!isMapped && Connection.Permissions?.AllowPublish(subject) == false))
         {
@@ -189,7 +189,7 @@ internal sealed partial class MqttConnection
         return _subject.WrittenSpan;
     }
 
-    /// <summary>A message of MQTT has the limits of any other, since it goes to the same servers.</summary>
+    /// <summary>Checks an MQTT message against the size limits of NATS messages, since it is routed to the same servers.</summary>
     private void RequireFit(ReadOnlySpan<byte> subject, int contentBytes)
     {
         if (subject.Length > _maxSubjectBytes)
@@ -269,7 +269,7 @@ internal sealed partial class MqttConnection
                 PublishHeld();
             }
 
-            // A client that waits for no acknowledgement is not made to wait for the streams that capture its messages.
+            // A client that expects no acknowledgement does not wait for the streams that capture its messages.
             await (_acks.Count > 0 ? WhenStoredAsync() : Task.CompletedTask);
             foreach (var packetId in _received)
             {
@@ -316,7 +316,7 @@ internal sealed partial class MqttConnection
         }
     }
 
-    /// <summary>A publish that waits for the first half of its round.</summary>
+    /// <summary>A publish that waits until the retained messages and the session of its round are stored.</summary>
     /// <param name="Subject">Its subject.</param>
     /// <param name="ReplyTo">Its reply subject.</param>
     /// <param name="Headers">Its headers.</param>

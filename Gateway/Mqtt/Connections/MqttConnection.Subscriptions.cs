@@ -10,12 +10,12 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.Mqtt.Connections;
 
 /// <summary>
-/// The client's subscriptions. Each is a core subscription, which brings the messages that go out with QoS 0. One above QoS 0 passes over the messages that
-/// are in the log, and the session sends those from there.
+/// The client's subscriptions. Each is a core subscription, which delivers with QoS 0. A subscription above QoS 0 skips the messages that are in the log, and
+/// the session sends those from there.
 /// </summary>
 internal sealed partial class MqttConnection
 {
-    /// <summary>The average that a session's filters may have. Each level takes memory on every server, also while the client is away.</summary>
+    /// <summary>Limit on the average number of levels in a session's filters. Each level takes memory on every server, even while the client is away.</summary>
     private const int LevelsPerSubscription = 8;
 
     /// <summary>Each level of each filter takes a node in the indexes of all servers, also while the client is away.</summary>
@@ -43,13 +43,16 @@ internal sealed partial class MqttConnection
         return AppendResult.Queued;
     }
 
-    /// <summary>A message keeps its header on the way from another account, and when a stream delivers or republishes it. This log has none of those.</summary>
+    /// <summary>
+    /// Whether this account's log has the message. The QoS header is not enough: it survives imports, deliveries of streams and republishing, none of which is
+    /// logged.
+    /// </summary>
     private static bool IsInLog(in PublishedMessage message) => MqttHeaders.ReadQos(message.Headers) > 0 && !message.IsImported
         && message.StoredSubject.IsEmpty && HeaderBlock.Find(message.Headers, "Nats-Stream"u8).IsEmpty;
 
     private static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text.Length > 256 ? text[..256] : text));
 
-    /// <summary>A filter may have spaces, and no pattern has.</summary>
+    /// <summary>Builds the id of a core subscription. A space is a safe separator, since only the filter can contain one.</summary>
     private static byte[] SidOf(string pattern, string filter) => Encoding.UTF8.GetBytes($"{pattern} {filter}");
 
     /// <summary>Restores the subscriptions of an earlier connection, as far as this one's user may have them.</summary>
@@ -86,7 +89,7 @@ internal sealed partial class MqttConnection
             throw MqttException.Violation("a shared subscription does not want its own messages");
         }
 
-        // Before the core subscriptions begin, since they pass over what the log has.
+        // Start reading the log before the core subscriptions begin, since they skip the messages that are in it.
         var readsLog = packet.Filters.Exists(static one => one.Qos > 0);
         var end = readsLog ? await _account!.Stores.Log.ReadEndAsync() : 0;
         var all = new OrderedDictionary<string, SessionSubscription>(

@@ -100,7 +100,7 @@ internal sealed class ConnectPacket
     }
 }
 
-/// <summary>The message that a client leaves for the case that its connection ends without a DISCONNECT.</summary>
+/// <summary>The message that is published for a client if its connection ends without a DISCONNECT.</summary>
 internal sealed record WillPacket(byte[] Properties, byte[] Topic, byte[] Payload, byte Qos, bool IsRetained);
 
 /// <summary>A client's PUBLISH; a view over its buffer.</summary>

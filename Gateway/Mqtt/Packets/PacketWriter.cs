@@ -42,7 +42,7 @@ internal static class PacketWriter
     /// <summary>The answer to CONNECT; empty for a reason that version 3.1.1 cannot give.</summary>
     public static byte[] ConnAck(bool isVersion5, ReasonCode reason, bool hasSession = false, ReadOnlySpan<byte> properties = default)
     {
-        // Each kind of packet has its own reasons, and a connection may end for any before its CONNACK.
+        // CONNACK allows only some reason codes, while a connection can fail for any reason before it.
         reason = reason switch
         {
             ReasonCode.ServerShuttingDown or ReasonCode.SessionTakenOver or ReasonCode.AdministrativeAction or ReasonCode.KeepAliveTimeout =>

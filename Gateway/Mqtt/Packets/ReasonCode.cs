@@ -29,7 +29,7 @@ internal enum ReasonCode : byte
     MaximumConnectTime = 0xA0,
 }
 
-/// <summary>Ends one connection, whose client is told the reason. The message is for the log, and has nothing in it that the client wrote.</summary>
+/// <summary>Ends one connection, and tells its client the reason. The message is for the log, and contains no text from the client.</summary>
 internal sealed class MqttException(ReasonCode reason, string message) : Exception(message)
 {
     public ReasonCode Reason => reason;

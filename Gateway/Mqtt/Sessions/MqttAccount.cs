@@ -52,7 +52,7 @@ internal sealed partial class MqttAccount : IDisposable
     /// <summary>Stops sweeping. The connections go on until the server sends their clients away.</summary>
     public void Stop() => _stopping.Cancel();
 
-    /// <summary>Ends the connections, whose clients come back to the streams that there are then.</summary>
+    /// <summary>Closes the connections. Their clients reconnect, and then use the account's current streams.</summary>
     public void Dispose()
     {
         Stop();

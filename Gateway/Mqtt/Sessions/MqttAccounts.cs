@@ -40,7 +40,7 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
         }
     }
 
-    /// <summary>As <see cref="Find"/>, for a message: the streams of an account that is served are not looked up again.</summary>
+    /// <summary>Like <see cref="Find"/>, but for each message: does not look the streams up again if the account is served already.</summary>
     public MqttAccount? FindQuickly(Account account) => _open.GetValueOrDefault(account) ?? Find(account);
 
     /// <summary>Whether nats-server has left sessions in an account.</summary>

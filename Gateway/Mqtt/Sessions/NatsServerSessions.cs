@@ -66,7 +66,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
             var key = SessionStore.KeyOf(clientId);
             SubscriptionRecord[] subscriptions = [.. MembersOf(session, "subs").Select(ToSubscription).OfType<SubscriptionRecord>()];
 
-            // The record first, since the log keeps only what a session waits for.
+            // Write the session first, since the log keeps only messages that a session waits for.
             await stores.Sessions.TryWriteAsync(key, version: 0, new SessionRecord
             {
                 ClientId = clientId,

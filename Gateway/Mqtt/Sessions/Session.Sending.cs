@@ -44,7 +44,7 @@ internal sealed partial class Session : ILogReader
     /// <summary>Every message of the log up to this sequence is queued, in flight or done with.</summary>
     private ulong _read;
 
-    /// <summary>Whether offers are turned down, because messages before them have to be read first.</summary>
+    /// <summary>Whether new messages from the log are ignored, because older ones have to be read first.</summary>
     private bool _isBehind = true;
 
     /// <summary>The last offer that was turned down.</summary>
@@ -53,7 +53,7 @@ internal sealed partial class Session : ILogReader
     /// <summary>The number of SUBSCRIBEs whose retained messages are not all sent. The log waits for them.</summary>
     private int _pauseCount;
 
-    /// <summary>Those of them that end once <see cref="_retainedReads"/> is empty.</summary>
+    /// <summary>Number of those pauses that end once <see cref="_retainedReads"/> is empty.</summary>
     private int _resumeCount;
 
     /// <summary>The messages that the log had left for this session when it was last read.</summary>
@@ -211,7 +211,7 @@ internal sealed partial class Session : ILogReader
         }
     }
 
-    /// <summary>Whether it is the first delivery of a message with QoS 2, or of one that was published so and is sent with QoS 0.</summary>
+    /// <summary>Whether a message must not be sent twice: a first delivery with QoS 2, or one with QoS 0 of a message that was published with QoS 2.</summary>
     private static bool MustComeOnce(Waiting waiting) =>
         waiting.Again is null && (waiting.Qos == 2 || (waiting is { Qos: 0, IsRetained: false } && MqttHeaders.ReadQos(waiting.Message.Headers) == 2));
 
@@ -319,7 +319,7 @@ internal sealed partial class Session : ILogReader
         var isWanted = (waiting.Again is not null || !(age >= life && age > 0)) && MayReceive(published);
         var result = isWanted ? _output.Publish(published, flags, waiting.Identifiers, age) : AppendResult.Refused;
 
-        // A closed connection refuses too, and what it refuses is for the next one.
+        // A closed connection also refuses messages; those must stay for the next connection.
         if (result == AppendResult.Refused && waiting.Delivery is { } delivery && !_output.Connection.IsClosed)
         {
             lock (_gate)
@@ -391,7 +391,7 @@ internal sealed partial class Session : ILogReader
                 return true;
             }
 
-            // The client may hold the id of a message that is gone, and would take the next one with that id for a repetition.
+            // The client may still hold the packet id of a message that is gone, and would mistake the next message with that id for a duplicate.
             delivery.Record = message is null ? record with { IsReleased = true } : delivery.Record;
             message ??= StoredMessage.None;
             var waiting = (record.IsRetained ? null : Match(message)) ?? new Waiting(message, message.EncodeSubject());
@@ -468,7 +468,9 @@ internal sealed partial class Session : ILogReader
             _subscriptions, one => one.Record with { RetainedAfter = one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null });
     }
 
-    /// <summary>Reads the next messages that the session has missed. It takes offers again once a read has seen all that it was offered.</summary>
+    /// <summary>
+    /// Reads the next messages that the session has missed. It takes new messages directly again once a read has covered all that the log offered meanwhile.
+    /// </summary>
     private async Task<bool> CatchUpAsync()
     {
         SessionSubscription[] subscriptions;
@@ -493,7 +495,7 @@ internal sealed partial class Session : ILogReader
         return true;
     }
 
-    /// <summary>Under the lock: a session that is offered all that it wants has passed whatever the log has passed.</summary>
+    /// <summary>Under the lock: a session that is not behind moves its position up to the log's, since it was offered every message that it wants.</summary>
     private void Advance() => _read = _isBehind ? _read : Math.Max(_read, _stores.Log.Position);
 
     /// <summary>Under the lock.</summary>

@@ -5,8 +5,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
-/// The session of a connected client, and its way to the store. Whatever QoS 2 depends on is saved before the client hears of it. Other progress is saved
-/// a moment later, so after a crash the newest messages of QoS 1 come again. The other half of the class sends the messages. Any thread.
+/// The session of a connected client, and how it is saved. State that QoS 2 depends on is saved before the client is answered. Other progress is saved a moment
+/// later, so after a crash the newest messages of QoS 1 come again. Session.Sending.cs sends the messages. Any thread.
 /// </summary>
 internal sealed partial class Session : IDisposable
 {
@@ -62,7 +62,7 @@ internal sealed partial class Session : IDisposable
     /// <summary>The subscriptions. They change on the client's read loop only.</summary>
     public SessionSubscription[] Subscriptions => _subscriptions;
 
-    /// <summary>Whether a subscription does not want the session's own messages, which are marked for that.</summary>
+    /// <summary>Whether the session's messages are marked with their origin, because a subscription does not want its own (No Local).</summary>
     public bool MarksOrigin { get; private set; }
 
     /// <summary>The number of the client's messages of QoS 2 that it has not released.</summary>
@@ -198,7 +198,7 @@ internal sealed partial class Session : IDisposable
         };
     }
 
-    /// <summary>Under the lock. A session that ends with its connection is saved too, since the log keeps what its position has not passed.</summary>
+    /// <summary>Under the lock. A session that is not persistent is saved too, since its stored position keeps the log from dropping its messages.</summary>
     private void SaveSoon()
     {
         if (!_isSaveDue && !_isEnded)

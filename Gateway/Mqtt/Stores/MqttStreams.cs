@@ -12,12 +12,12 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     private const string SessionsName = "$MQTT_sessions";
     private const string LogName = "$MQTT_log";
 
-    /// <summary>Name and subjects are those of nats-server, whose stream goes on as it is.</summary>
+    /// <summary>Has the name and subjects of nats-server's stream, so that a store that was taken over needs no conversion.</summary>
     private const string RetainedName = "$MQTT_rmsgs";
 
     private const int UsualReplicas = 3;
 
-    /// <summary>How long the log recognises a message of QoS 2 that was stored in the moment of a crash.</summary>
+    /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
     private static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
     /// <summary>The streams, if this server knows them all.</summary>

@@ -77,7 +77,7 @@ internal sealed class RetainedMessages(MqttStream stream)
         }
         catch (JsonException)
         {
-            // A NATS client has stored a payload that only begins like that.
+            // Not nats-server's JSON, but a payload of a NATS client that begins like it.
             return null;
         }
     }

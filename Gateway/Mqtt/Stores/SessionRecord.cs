@@ -49,7 +49,7 @@ internal sealed record SessionRecord
     [JsonIgnore]
     public long? End => Server is null && Expiry != Forever ? Left + (1000L * Expiry) : null;
 
-    /// <summary>The session as a reader of a log. If that is not the one that it has read, it begins there at the first message.</summary>
+    /// <summary>Binds the session to a log. If that is not the log that it has read, it starts at the first message.</summary>
     public SessionRecord In(long log) => Log == log ? this : this with
     {
         Log = log,
@@ -71,7 +71,9 @@ internal sealed record SubscriptionRecord
 
     public byte Qos { get; init; }
 
-    /// <summary>Whether it has QoS 0, and has replaced one that read the log. It reads on, so that no message is lost or repeated by the change.</summary>
+    /// <summary>
+    /// Whether this subscription of QoS 0 has replaced one that read the log. It keeps reading the log, so that the change loses and repeats nothing.
+    /// </summary>
     public bool IsDowngraded { get; init; }
 
     /// <summary>Whether it takes the messages that were published with QoS 1 or 2 from the log.</summary>

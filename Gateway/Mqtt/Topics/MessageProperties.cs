@@ -167,8 +167,8 @@ internal static class MessageProperties
     }
 
     /// <summary>
-    /// A trace would be published with rights that nothing checks here, so its headers are not made either. Nor is the one that marks what a stream
-    /// republishes, which sessions do not look for in the log.
+    /// Whether a property's name may become a header. Trace headers may not, since a trace would be published without a check of permissions. Neither may the
+    /// header of republished messages, which sessions do not expect in the log.
     /// </summary>
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
         && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)

@@ -13,7 +13,9 @@ internal static class MqttHeaders
 
     public static ReadOnlySpan<byte> Prefix => "Nmqtt-"u8;
 
-    /// <summary>The QoS with which a message was published. Above 0, subscriptions above QoS 0 take its copy in the log in its place.</summary>
+    /// <summary>
+    /// The QoS with which a message was published. If both this and a subscription's QoS are above 0, the subscription gets the copy in the log instead.
+    /// </summary>
     public static ReadOnlySpan<byte> Pub => "Nmqtt-Pub"u8;
 
     /// <summary>The QoS that a NATS client asks for. The server that stores the message turns it into <see cref="Pub"/>.</summary>

@@ -11,7 +11,7 @@ internal class PeerHandshake(IConnectionTransport transport)
     /// <summary>More than a login with a large JWT, or an INFO with many permissions.</summary>
     public const int MaxLineBytes = 256 * 1024;
 
-    /// <summary>Compressed, a few bytes of a stranger can stand for millions of lines that need no answer.</summary>
+    /// <summary>Limits the PINGs and PONGs before a login: with compression, a few bytes can expand to millions of them.</summary>
     private const int MaxSkippedLines = 16;
 
     /// <summary>The connection over which the lines go.</summary>

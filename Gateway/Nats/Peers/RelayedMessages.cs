@@ -5,7 +5,7 @@ using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Peers;
 
-/// <summary>The steps for a message of a peer that carries all accounts: a route, or a line of another cluster. On the peer's read loop.</summary>
+/// <summary>Steps that routes and connections between clusters share for an incoming message, since both carry all accounts. On the peer's read loop.</summary>
 internal static class RelayedMessages
 {
     /// <summary>Switches the dispatcher to the message's account; false if this server lacks it. Usually the account is that of the last message.</summary>
@@ -26,7 +26,7 @@ internal static class RelayedMessages
         return true;
     }
 
-    /// <summary>Takes the stored subject and the way off the reply subject, and notes what answers will need.</summary>
+    /// <summary>Splits the original subject and the routing prefix from the reply subject, and remembers how to route the answers.</summary>
     /// <param name="peer">The sender, whose dispatcher is in the message's account.</param>
     /// <param name="command">The message.</param>
     /// <param name="accounts">The accounts.</param>

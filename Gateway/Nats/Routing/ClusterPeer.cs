@@ -26,13 +26,13 @@ public abstract class ClusterPeer : PacedPeer
     /// <summary>The server at the other end.</summary>
     public ClusterTerms Terms { get; }
 
-    /// <summary>The beginning of the queue group in which a message carries an address. Interest in such a group crosses no connection.</summary>
+    /// <summary>Prefix of the queue group in which a message carries an address. Interest in such a group is never announced to other clusters.</summary>
     internal static ReadOnlySpan<byte> AddressPrefix => "$JS.HOME."u8;
 
     /// <summary>The queue group of <see cref="InterestScope.NearestOfDomain"/>.</summary>
     internal static byte[] DomainGroup { get; } = "$JS.DOMAIN"u8.ToArray();
 
-    /// <summary>The other cluster's name in the ways of replies.</summary>
+    /// <summary>The other cluster's name as it appears in the routing prefix of reply subjects.</summary>
     internal byte[] ClusterHash { get; }
 
     /// <summary>Subjects that each side keeps for itself.</summary>
@@ -63,7 +63,7 @@ public abstract class ClusterPeer : PacedPeer
 /// <summary>The outcome of the handshake with a server of another cluster.</summary>
 public sealed record ClusterTerms
 {
-    /// <summary>Subjects that the servers of one cluster use among themselves, and those that no connection takes from a publisher.</summary>
+    /// <summary>Subjects that are internal to one cluster, and routing prefixes that publishers may not send to another.</summary>
     private static readonly string[] NeverSent = ["_STAN.peers.>", "_GR_.>", "$GR.>"];
 
     public required string Cluster { get; init; }

@@ -159,7 +159,7 @@ public abstract class Connection : IPublisher
     /// <inheritdoc/>
     public virtual void RefusePublish(ReadOnlySpan<byte> subject)
     {
-        // Only clients have rights here, so only they are refused.
+        // Only clients have permissions here, so other connections are never refused.
     }
 
     /// <summary>Counts published messages against the rate limits, and returns how long reading must pause.</summary>

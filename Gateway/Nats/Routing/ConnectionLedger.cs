@@ -21,7 +21,7 @@ internal sealed class ConnectionLedger
         }
     }
 
-    /// <summary>Lets go of a peer whose connection has ended. Its traffic stays in the totals.</summary>
+    /// <summary>Forgets a peer whose connection has ended. Its traffic stays in the totals.</summary>
     public void Forget(Peer peer)
     {
         lock (_gate)

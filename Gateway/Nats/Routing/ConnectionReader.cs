@@ -179,7 +179,7 @@ public sealed partial class ConnectionReader : IReadControl
         }
     }
 
-    /// <summary>The sequel comes before the wait of a postponed message, so that the messages before it are acknowledged meanwhile.</summary>
+    /// <summary>Pending work of the read runs before a rate-limited message waits, so that earlier messages are acknowledged meanwhile.</summary>
     private Task? FindSuspension() => _suspension ?? (Sequel is { HasWork: true } sequel ? sequel.ContinueAsync() : _isPostponed ? _admission : null);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -299,7 +299,7 @@ public sealed partial class ConnectionReader : IReadControl
     }
 }
 
-/// <summary>The work that the operations of a read leave to do. Nothing is read or parsed until it is done, so it may use the dispatcher.</summary>
+/// <summary>Asynchronous work that remains after a read is parsed. Nothing more is read until it is done, so it may use the dispatcher.</summary>
 internal interface IReadSequel
 {
     bool HasWork { get; }

@@ -33,10 +33,10 @@ internal static class Forwarding
         // Peer.ForwardsTo narrows both rows: a server of a cluster usually has its own connection to a hub.
         ConnectionKind.Leaf => Routes | Leaves | Clusters,
 
-        // The publisher's server has a line to every cluster, and reaches one server of each.
+        // The publisher's server has a connection to every cluster, and reaches one server of each.
         ConnectionKind.SuperCluster => Routes | Leaves,
 
-        // The NATS system has its own ways to its other subscribers.
+        // The NATS system delivers to its other subscribers itself.
         ConnectionKind.Uplink => NoPeers,
         _ => throw new UnreachableException(),
     };

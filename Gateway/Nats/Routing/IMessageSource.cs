@@ -17,7 +17,7 @@ internal interface IMessageSource
     /// <summary>The leaf cluster that the message came from, and does not go back to; empty for none.</summary>
     ReadOnlySpan<byte> Origin { get; }
 
-    /// <summary>The reply subject with its way in front, as routes and leaves get it; empty for none. See <see cref="ReplyWays"/>.</summary>
+    /// <summary>The reply subject with its routing prefix, as routes and leaves get it; empty for none. See <see cref="ReplyWays"/>.</summary>
     ReadOnlySpan<byte> Way { get; }
 
     bool Reaches(Peer peer);
@@ -106,7 +106,10 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
     }
 }
 
-/// <summary>The end of a reply's way. No other server has seen the answer, so it goes on like a client's message, but past imports and mappings.</summary>
+/// <summary>
+/// A reply at the server that its routing prefix names. No other server has seen it, so it is dispatched like a client's message, but without imports and
+/// mappings.
+/// </summary>
 /// <param name="isOfService">Whether it answers an imported service, and so is for this server alone.</param>
 internal readonly struct AnswerSource(bool isOfService) : IMessageSource
 {

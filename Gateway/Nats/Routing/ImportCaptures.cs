@@ -78,7 +78,7 @@ internal sealed class ImportCaptures
         {
             if (!message.IsImported && import.TryBring(message.Subject, out var subject))
             {
-                // The exporter chooses the subject for an ack, and the one that a consumer's delivery shows. Neither may count in the importing account.
+                // The exporter chooses the reply subject and the subject that a consumer's delivery shows. Neither may take effect in the importing account.
                 stream.OnMessage(
                     message.As(subject) with { ReplyTo = default, StoredSubject = default, IsImported = true, IsCaptured = true, IsAnonymous = true });
             }

@@ -5,7 +5,7 @@ namespace Bayou.Gateway.Routing;
 /// <summary>The interest in one account: for each subject and queue group, how many subscriptions each source has. All peers share it.</summary>
 internal sealed class InterestTable
 {
-    /// <summary>The largest weight that the nine digits of a line can hold.</summary>
+    /// <summary>The largest weight that fits the nine digits of the protocol.</summary>
     public const int MaxWeight = 999_999_999;
 
     /// <summary>Nearly every entry has one source, so an array is the smallest and fastest map.</summary>
@@ -122,8 +122,8 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
     public override int GetHashCode() => HashCode.Combine(Scope, Peer);
 
     /// <summary>
-    /// A peer hears of the interest that its messages would reach, and so never of its own. An isolated leaf hears of no other leaf's. A hub hears of no other
-    /// hub's, and of none that is beyond a route and a leaf connection, except for the marks that show whether the two are joined by another way.
+    /// Whether a peer is told of this interest. A peer learns the interest that its messages can reach, so never its own. An isolated leaf learns of no other
+    /// leaf's. A hub learns of no other hub's, and of none beyond a route and a leaf connection, except for the marks that detect loops.
     /// </summary>
     public bool IsToldTo(Peer listener) => Peer is null
         ? listener.IsIn(Scope)

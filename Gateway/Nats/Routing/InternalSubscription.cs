@@ -23,7 +23,7 @@ public sealed class InternalSubscription : Subscription
     /// <summary>Which clients' messages the subscription takes.</summary>
     public InterestScope Scope { get; }
 
-    /// <summary>Whether it takes no message but those that come from other clusters.</summary>
+    /// <summary>Whether it takes only messages that come from other clusters.</summary>
     internal bool IsForOtherClusters => Scope is InterestScope.LinesAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
 
     /// <summary>Whether it also gets what its account imports as streams. Only for one that <see cref="SubjectRouter.Replace"/> adds.</summary>
@@ -94,8 +94,8 @@ public enum InterestScope
     OwnClients,
 
     /// <summary>
-    /// The same, but leaves are told single subjects (<see cref="SubjectRouter.OfferToLeaves"/>) or none. The server at their other end has the same
-    /// pattern, and each would get all messages that are meant for the other.
+    /// Like <see cref="OwnClients"/>, but leaves are told only single subjects (<see cref="SubjectRouter.OfferToLeaves"/>). The other server has the same
+    /// pattern, so each would get all messages that are meant for the other.
     /// </summary>
     Unannounced,
 

@@ -25,7 +25,7 @@ internal sealed class LimitedUsers(TimeProvider time, Action<string> onReached)
         }
     }
 
-    /// <summary>Counts a connection in; null if its user has all the connections that it may have.</summary>
+    /// <summary>Admits a connection; null if its user has reached the limit of connections.</summary>
     /// <param name="user">The user; null for a connection that has its limits to itself.</param>
     /// <param name="limits">The limits of its login.</param>
     /// <param name="device">Its id as an MQTT client, or null. Such a client replaces its own former connection, which may be dead.</param>

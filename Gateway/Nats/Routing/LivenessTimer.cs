@@ -105,7 +105,7 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
 
             if (Moment.ReadMonotonic(time) - connection.Statistics.HeldUntil < current.PingInterval)
             {
-                // The answer of a peer that is held back waits behind its messages. Only a failed write can show that it is gone.
+                // A throttled peer's PONG waits behind its unread messages, so only a failed write can show that it is gone.
                 (sendPing, _pingSent) = (true, 0);
             }
             else if (!hasMeasured || !isActive)

@@ -98,7 +98,7 @@ internal sealed class MatchCollector
 
     public MatchResult ToResult(long generation)
     {
-        // Predicates and the permissions of peers look at the whole subject.
+        // Predicates and the permissions of peers depend on the whole subject.
         var isOpen = MatchResult.CanBeOpen(_subject.AsSpan(^_openBytes..)) && !_internals.Exists(static own => own.Predicate is not null)
             && !DoPeersDistinguish();
         _internals.RemoveAll(own => own.Predicate is { } predicate && !predicate(_subject));
@@ -168,7 +168,7 @@ internal sealed class MatchCollector
         return true;
     }
 
-    /// <summary>Whether the rules of a leaf connection, or of a line to another cluster, look at the tokens that the tree has left open.</summary>
+    /// <summary>Whether the rules of a connection to a leaf or another cluster depend on the tokens that the tree's match has ignored.</summary>
     private bool DoPeersDistinguish()
     {
         if (_leaves.Count + _clusters.Count == 0 || _openBytes == 0)

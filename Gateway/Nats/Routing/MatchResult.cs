@@ -47,10 +47,10 @@ internal sealed class MatchResult(
 
     public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0);
 
-    /// <summary>The one of <see cref="Internals"/> that takes an answer to another cluster, in the place of all other receivers; null for none.</summary>
+    /// <summary>The one of <see cref="Internals"/> that routes a reply to another cluster, instead of all other receivers; null for none.</summary>
     public InternalSubscription? Way { get; } = way;
 
-    /// <summary>Whether there is no receiver, or a <see cref="Way"/>. One test for both, so that the second costs other messages nothing.</summary>
+    /// <summary>Whether there is no receiver, or a <see cref="Way"/>. Both share one check, so that ordinary messages pay nothing for the second.</summary>
     public bool IsUnusual { get; } = way is not null || plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0) == 0;
 
     /// <summary>The latest <see cref="Subscription.Since"/> among the patterns that match.</summary>

@@ -6,7 +6,7 @@ namespace Bayou.Gateway.Routing;
 /// <summary>The steps for messages to and from other clusters. None is inlined, so that other messages pay nothing for them.</summary>
 internal sealed partial class MessageDispatcher
 {
-    /// <summary>Room for a reply subject with its way in front.</summary>
+    /// <summary>Buffer for a reply subject with its routing prefix.</summary>
     private byte[] _way = [];
 
     /// <summary>Queues a message for one connection or route, whatever interest it has.</summary>
@@ -26,7 +26,7 @@ internal sealed partial class MessageDispatcher
         return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
     }
 
-    /// <summary>Passes an answer with a way in front to the server at its end, or delivers it if that is this one.</summary>
+    /// <summary>Forwards a reply with a routing prefix to the server that it names, or delivers it if that is this one.</summary>
     public void DispatchAnswer(in PublishedMessage message, Peer sender, ReadOnlySpan<byte> wayOfReply)
     {
         var ways = _router.Ways!;
@@ -116,7 +116,7 @@ internal sealed partial class MessageDispatcher
         return connection.Outbound.Append(message with { ReplyTo = _way.AsSpan(0, length) }, ref encoder);
     }
 
-    /// <summary>Passes a request on with the way of its reply, which the next server remembers for its own responders.</summary>
+    /// <summary>Forwards a request with the routing prefix of its reply subject, which the next server remembers for its own responders.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RelayWithWay<TTracing>(
         Peer peer, ReadOnlySpan<byte> way, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)

@@ -71,7 +71,7 @@ internal sealed partial class MessageDispatcher
     {
         var shown = !leaf.SuperClusterReplies.IsEmpty && leaf.SuperClusterReplies.TryFind(message.Subject, out var way) ? message.As(way) : message;
 
-        // The JetStream of a nats-server would serve the account that this header names, which has no meaning there.
+        // A nats-server's JetStream would serve the account that this header names, but the name means nothing there.
         if (message.Subject.StartsWith("$JS."u8) && message.StoredSubject.IsEmpty && message.Headers.IndexOf("\r\nNats-Request-Info:"u8) >= 0)
         {
             shown = Without(shown, RequestInfoHeader);

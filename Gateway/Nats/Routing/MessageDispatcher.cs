@@ -73,7 +73,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         _internalsTouched.Clear();
     }
 
-    /// <summary>The way of every message. The compiler makes a copy for each source, with and without tracing, and drops the branches that it lacks.</summary>
+    /// <summary>The dispatch loop of every message. The compiler specialises it for each source, with and without tracing, and drops unused branches.</summary>
     private PublishOutcome Dispatch<TSource, TTracing>(in PublishedMessage message, TSource source)
         where TSource : struct, IMessageSource, allows ref struct
         where TTracing : struct, ITracing
@@ -266,7 +266,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         }
     }
 
-    /// <summary>Has a subscriber told of the end of this read, as if it had got a message.</summary>
+    /// <summary>Tells a subscriber when this read ends, as if it had received a message.</summary>
     public void RememberTouched(IInternalSubscriber subscriber)
     {
         // Most messages of a read go to the same subscriber.
@@ -303,7 +303,10 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             MostPending = receiver;
         }
 
-        /// <summary>Adds a peer that may be slow. A consumer waits for its own receiver, however slow. A client would hold up all its others too.</summary>
+        /// <summary>
+        /// Adds a peer that may be slow. A consumer waits for it, since it has only this receiver. A client does not, or its other receivers would be delayed
+        /// too.
+        /// </summary>
         public void Add(PacedPeer receiver, in PublishedMessage message)
         {
             if (message.Publisher is not null && receiver.IsLeftBehind)

@@ -35,7 +35,7 @@ public abstract class PacedPeer : Peer
     /// <summary>When a byte last arrived, or the full connection took more, by the monotonic clock.</summary>
     internal TimeSpan LastSignOfLife => new[] { Statistics.LastHeard, Statistics.HeldUntil ?? default, Transport.LastProgress }.Max();
 
-    /// <summary>Creates the connection and the queue of such a peer.</summary>
+    /// <summary>Creates the transport and the queue of such a peer.</summary>
     internal static (PacedTransport Transport, OutboundQueue Outbound) Open(IConnectionTransport transport, ConnectionServices services)
     {
         var (options, time) = (services.Options, services.Time);

@@ -12,7 +12,7 @@ internal sealed class PublishPace(TimeProvider time, bool isExact = false)
 {
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
 
-    /// <summary>Where a whole read is paid for afterwards, the server must read from a client now and then, or each would take the other for dead.</summary>
+    /// <summary>Limit on a pause. The server must still read from a client now and then, or each side would take the other for dead.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();

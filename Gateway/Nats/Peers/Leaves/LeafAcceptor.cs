@@ -22,7 +22,7 @@ internal sealed record LeafCaller(IConnectionTransport Transport, LeafInfo Greet
 
     public bool IsWebSocket { get; init; }
 
-    /// <summary>The caller's place among those that have not said who they are; null for none.</summary>
+    /// <summary>The caller's slot among the connections that have not logged in yet; null for none.</summary>
     public HandshakeSlot? Place { get; init; }
 }
 

@@ -59,7 +59,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
             return session.Reject($"{LeafHandshake.LoopError} for leafnode account={name}. Delaying attempt to reconnect for 30s");
         }
 
-        // A nats-server asks for these requests only if it takes the two JetStreams for one.
+        // A nats-server subscribes to the whole API only if it believes that both sides share one JetStream.
         if (subject.SequenceEqual("$JS.API.>"u8) && session.Services.Options is { JetStream.IsEnabled: true } options && Leaf.Terms.IsOfSameJetStream(options))
         {
             return session.End(LeafHandshake.ExtensionRefusal);
@@ -101,7 +101,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        // Another server takes the way off an answer, so the permissions are about the subject behind it.
+        // Another server strips the _GR_ prefix from a reply, so the permissions apply to the subject behind it.
         var isAnswer = ReplyWays.HasWay(command.Subject);
         var subject = isAnswer ? command.Subject[ReplyWays.PrefixBytes..] : command.Subject;
         if (leaf.Subjects.IsKeptOut(subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length)
@@ -152,7 +152,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         return ProtocolError.None;
     }
 
-    /// <summary>Whether the names in a line are more than can be passed on.</summary>
+    /// <summary>Whether the names in a control line are too long to be passed on to other servers.</summary>
     private static bool IsTooLong(int bytes) => bytes > LeafSession.MaxControlLineBytes;
 
     private bool IsWanted(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>

@@ -22,7 +22,7 @@ internal sealed class LeafDescription(
 
     public StreamingOptions? Streaming => streaming;
 
-    /// <summary>The name of this server's cluster. As in nats-server, a leaf without one goes by its own name; null for a hub without one.</summary>
+    /// <summary>The name of this server's cluster. As in nats-server, a leaf without a cluster uses its server name; null for a hub without one.</summary>
     public string? Cluster =>
         mesh?.ClusterName ?? (settings.Options.Leaves.Remotes.Count == 0 ? null : LeafTerms.IsWord(identity.Name) ? identity.Name : identity.Id);
 
@@ -52,7 +52,7 @@ internal sealed class LeafDescription(
         Compression = isWebSocket ? null : LeafHandshake.NameOf(settings.Options.Leaves.Compression),
     };
 
-    /// <summary>The INFO that every server gets that has dialed this one.</summary>
+    /// <summary>The INFO that this server sends to every server that dials it.</summary>
     public LeafInfo Describe()
     {
         var options = settings.Options;

@@ -17,7 +17,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     /// <summary>Discovered servers that are remembered, beside the configured ones.</summary>
     private const int MaxDiscovered = 64;
 
-    /// <summary>Pause after an error that only another configuration ends, as in nats-server.</summary>
+    /// <summary>Pause after an error that only a change of the configuration can fix, as in nats-server.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(30);
 
     private static readonly string[] LastingErrors =
@@ -67,7 +67,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         }
         catch (Exception e)
         {
-            // Whatever has failed, a site that nothing dials for any more is cut off until it is restarted.
+            // Keep dialing whatever has failed, or the site would be cut off until its restart.
             LogFault(Peers.Logger, url, e);
         }
 
@@ -139,7 +139,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
 
         if (TermsOf(account, greeting, greeting).ExtendsJetStream(Peers.Options))
         {
-            // A Bayou at the other end logs the advice too once it has read the login, and closes without an answer.
+            // Wait until the other side has read the login: a Bayou server then logs the same advice, and closes without an answer.
             await ((Task)handshake.ReadAsync(either.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new IOException(LeafHandshake.ExtensionRefusal);
         }
@@ -153,7 +153,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         return (greeting, welcome);
     }
 
-    /// <summary>Adds the credentials. A URL without any has those of the others, and a user without a password is a token too.</summary>
+    /// <summary>Adds the credentials. A URL without any uses those of the remote's other URLs, and a user without a password is also sent as a token.</summary>
     private async Task<LeafConnect> SignAsync(LeafConnect connect, LeafUrl url, string nonce, CancellationToken cancellation)
     {
         var login = url.Server.User is null ? remote.Urls.FirstOrDefault(static other => other.Server.User is not null)?.Server : url.Server;

@@ -65,7 +65,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
     /// <inheritdoc cref="ConnectionLogin.JudgeAgain"/>
     public void JudgeAgain() => _login.JudgeAgain();
 
-    /// <summary>Makes later verdicts apply to the connection, and those that have come since the login.</summary>
+    /// <summary>Links the login to its connection, so that a revocation closes it, even one that came before this call.</summary>
     public void Attach(LeafConnection connection)
     {
         lock (_login.Gate)
@@ -98,7 +98,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         _connection?.Seat = seat;
     }
 
-    /// <summary>Takes the permissions of the login. Other ones end the connection: the other server learns them only when it connects.</summary>
+    /// <summary>Sets the permissions of the login. A change closes the connection, since the other server learns them only when it connects.</summary>
     public void Restrict(ConnectionPermissions? permissions)
     {
         var granted = permissions?.Granted ?? new UserPermissions();

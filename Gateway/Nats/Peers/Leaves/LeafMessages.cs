@@ -119,7 +119,7 @@ internal sealed record LeafConnect
     /// <summary>A client's language. Servers never send it, so it reveals a client on the wrong port.</summary>
     public string? Lang { get; init; }
 
-    /// <summary>The cluster of a server that takes this port for one between the clusters of a super-cluster.</summary>
+    /// <summary>The name of the sender's cluster. Present only if it has mistaken this port for one of a super-cluster.</summary>
     public string? Gateway { get; init; }
 
     /// <exception cref="IOException">The JSON is no CONNECT.</exception>
@@ -141,7 +141,7 @@ internal sealed record LeafSubjects(IReadOnlyList<string>? Allow, IReadOnlyList<
     /// <summary>The entries of a list from another server, without the empty ones.</summary>
     public static IReadOnlyList<string> Clean(IReadOnlyList<string>? entries) => [.. (entries ?? []).Where(static entry => !string.IsNullOrWhiteSpace(entry))];
 
-    /// <summary>The permissions that were told, with more subjects denied.</summary>
+    /// <summary>Combines the permissions that the other server has sent with further denied subjects.</summary>
     public static SubjectPermissions Join(LeafSubjects? told, IReadOnlyList<string> denied) =>
         new() { Allow = Clean(told?.Allow), Deny = [.. Clean(told?.Deny), .. denied] };
 }

@@ -78,8 +78,8 @@ internal sealed partial class LeafRegistry
     public Task HubsChanged => Volatile.Read(ref _hubsChanged).Task;
 
     /// <summary>
-    /// Tells the cluster of a connection to a hub, before <see cref="Add"/>. The server that has carried this one's messages must stop before the hub hears of
-    /// its interest, or they would come by both ways.
+    /// Tells the cluster of a new connection to a hub, before <see cref="Add"/>. The server that has relayed this one's messages must stop before the hub
+    /// learns this one's interest, or messages would arrive twice.
     /// </summary>
     public async Task IntroduceAsync(LeafConnection leaf, TimeProvider time)
     {
@@ -197,7 +197,7 @@ internal sealed partial class LeafRegistry
                 return;
             }
 
-            // A cluster without a configured name may have got another one, under which the hub must know this server.
+            // A cluster without a configured name may have been renamed, and the hub must know this server under the new name.
             var cluster = _description.Cluster;
             foreach (var leaf in _open.Where(leaf => (leaf.Remote is not null || leaf.IsHub) && leaf.OwnCluster != cluster).ToList())
             {
@@ -224,9 +224,9 @@ internal sealed partial class LeafRegistry
     }
 
     /// <summary>
-    /// Announces streams, API and imports to each hub that this server has been connected to for longer than any other of its cluster. With one server at a
-    /// time the hub's messages are stored in their order, and a server that comes back takes nothing over before it can serve. That server also
-    /// carries the messages of those that have no connection to the hub: any of them may lead a stream.
+    /// Announces streams, API and imports to each hub for which this server has the cluster's oldest connection. With one such server at a time, the hub's
+    /// messages are stored in order, and a restarted server takes nothing over before it can serve. The same server relays for those without a connection to
+    /// the hub, since any of them may lead a stream.
     /// </summary>
     private void TakeTurns()
     {

@@ -17,7 +17,10 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>Longest line after the handshake. Routes pass its subjects on, and must take more.</summary>
     public const int MaxControlLineBytes = 32 * 1024;
 
-    /// <summary>The same from a server that this one has dialed. That passes on what its other leaves say, which must not end this connection.</summary>
+    /// <summary>
+    /// The limit for a server that this one has dialed. It is higher, since a hub passes on the subjects of its other leaves, which must not end this
+    /// connection.
+    /// </summary>
     private const int MaxDialedLineBytes = 128 * 1024;
 
     /// <summary>Round trip up to which compression costs more than it saves, as in nats-server.</summary>
@@ -71,7 +74,7 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>The error for which either side has ended the connection; null for none.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>The most subscriptions that a server may announce that has dialed this one.</summary>
+    /// <summary>Limit on the subscriptions of a leaf that has dialed this server.</summary>
     public int MaxSubscriptions => Leaf.Login is not { } login ? int.MaxValue : Math.Min(
         Services.Options.MaxSubscriptions > 0 ? Services.Options.MaxSubscriptions : int.MaxValue,
         Math.Min(Leaf.Account.Limits.MaxSubscriptions ?? int.MaxValue, login.Limits?.MaxSubscriptions ?? int.MaxValue));

@@ -44,10 +44,14 @@ internal sealed record LeafTerms
     /// <summary>Messages that may come from it, as the subjects to publish to.</summary>
     public required UserPermissions Received { get; init; }
 
-    /// <summary>Subjects that go to it by way of an outbox. None of them comes back, or the outbox would return the other side's own messages.</summary>
+    /// <summary>
+    /// Subjects that are sent to the other server through an outbox. They are not accepted from it, or the outbox would send its own messages back.
+    /// </summary>
     public IReadOnlyList<string> Forwarded { get; init; } = [];
 
-    /// <summary>The name by which routes know the other side. A server without a cluster has its own, so that nothing returns to it by another.</summary>
+    /// <summary>
+    /// The name by which routes know the other side: its cluster, or else its server. It keeps messages from returning there through another server.
+    /// </summary>
     public byte[] Origin => Encoding.UTF8.GetBytes(Array.Find([Cluster, ServerName, ServerId], IsWord) ?? ServerIdentity.NewName());
 
     /// <summary>Whether a name can be one argument of a line.</summary>
@@ -58,7 +62,9 @@ internal sealed record LeafTerms
     public bool ExtendsJetStream(GatewayOptions options) =>
         IsOfSameJetStream(options) && (Domain.Length > 0 || (options.JetStream.IsEnabled && HasJetStream));
 
-    /// <summary>Whether it would if the other side has JetStream, which a nats-server that dials does not say for this account.</summary>
+    /// <summary>
+    /// Like <see cref="ExtendsJetStream"/>, but assumes that the other side has JetStream, since a dialing nats-server does not report that for this account.
+    /// </summary>
     public bool IsOfSameJetStream(GatewayOptions options) => Account.Name == options.SystemAccount && Domain == (options.JetStream.Domain ?? "");
 
     /// <summary>

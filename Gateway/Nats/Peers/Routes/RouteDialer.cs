@@ -293,7 +293,7 @@ internal sealed partial class RouteDialer(
         /// <summary>Whether a configured URL has led to this dial.</summary>
         public bool IsOfConfigured => IsConfigured || Address is not null;
 
-        /// <summary>The options at the time when the server was discovered; null for a configured one.</summary>
+        /// <summary>The cluster's options when the server was discovered; null for a configured server.</summary>
         public ClusterOptions? HeardUnder { get; init; }
 
         /// <summary>Whether it was discovered while no password was needed, and no server with the password has named it since.</summary>

@@ -344,7 +344,7 @@ public sealed partial class RouteMesh : IClusterName
         }
         else if (info.ServerId != route.Remote.ServerId)
         {
-            // While the password is being switched on, a server that has none yet passes on every caller.
+            // While passwords are being introduced, a server that has none yet tells its peers of every caller, so its word is not enough.
             var options = _options;
             OnHeardOf(info, options, isVouchedFor: IsKnown(route, options) && (route.Remote.AuthRequired || options.OtherPassword is not ""));
         }
@@ -581,13 +581,13 @@ public sealed partial class RouteMesh : IClusterName
         _clientUrls.WebSockets?.Replace(before?.WebSocketUrls, now?.WebSocketUrls);
     }
 
-    /// <summary>Has a server dialed: with the password only if its address comes from a server that knows the password.</summary>
+    /// <summary>Dials a server that another has named. The password is sent only if the address came from a server that knows the password.</summary>
     private void OnHeardOf(RouteInfo info, ClusterOptions options, bool isVouchedFor)
     {
         var logsIn = isVouchedFor && info.AuthRequired;
         lock (_gate)
         {
-            // A route without the password ends when that is required, and one with it has to take its place then.
+            // A route without the password is closed once that becomes required, so one with the password must be dialed to replace it.
             if (info.ServerId == _identity.Id || (_table.Find(info.ServerId) is { } route && (!logsIn || IsKnown(route, options))))
             {
                 return;

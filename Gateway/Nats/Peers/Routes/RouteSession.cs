@@ -38,7 +38,7 @@ internal sealed partial class RouteSession : IDisposable
 
     public bool IsAuthenticated { get; private set; }
 
-    /// <summary>The caller's place among those that are not known yet; null if this server dialed.</summary>
+    /// <summary>The caller's slot among the connections that have not logged in yet; null if this server dialed.</summary>
     public HandshakeSlot? Place { get; init; }
 
     /// <summary>Serves the other server until either side ends the connection.</summary>

@@ -22,7 +22,7 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
 
     public RouteConnection? Find(string server) => _byServer.GetValueOrDefault(server);
 
-    /// <summary>Takes the name that a reload has configured. The routes that exist stay, so that the servers can get it one after the other.</summary>
+    /// <summary>Adopts the cluster name from a reload. Existing routes stay, so that the servers can be renamed one at a time.</summary>
     public void Rename(string name) => (ClusterName, IsClusterDynamic) = (name, false);
 
     /// <summary>Compares cluster names. A generated name yields to a configured name, and to a greater generated name.</summary>

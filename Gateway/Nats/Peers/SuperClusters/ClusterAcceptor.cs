@@ -16,7 +16,7 @@ namespace Bayou.Gateway.Peers.SuperClusters;
 /// <summary>Greets the servers of other clusters that dial this one, checks their logins, and serves them.</summary>
 internal sealed partial class ClusterAcceptor(ClusterServices services) : ConnectionHandler
 {
-    /// <summary>Refused servers dial again every second, so the log has one refusal in this time at a level that operators see.</summary>
+    /// <summary>Refused servers dial again every second, so only one refusal in this interval is logged at a level that operators see.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
 
     private long _lastReport;

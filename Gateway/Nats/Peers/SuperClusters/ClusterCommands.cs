@@ -108,7 +108,7 @@ internal readonly struct ClusterCommands(ClusterSession session) : IRouteCommand
         return ProtocolError.ErrorFromRoute;
     }
 
-    /// <summary>Takes a call or an addressed message. No server sends other messages to the one that has dialed.</summary>
+    /// <summary>Handles a call or an addressed message, the only messages that an accepting server sends to the one that dialed.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ProtocolError TakeFromBayou(in RouteMessageCommand command)
     {

@@ -18,7 +18,7 @@ internal sealed class ClusterConnection(
     /// <summary>The read loop, once the connection is served.</summary>
     public ConnectionReader? Reader { get; set; }
 
-    /// <summary>A store that is slower than the other side slows the connection down: messages without a reply subject would be lost otherwise.</summary>
+    /// <summary>Lets a slow store slow the connection down. Otherwise messages without a reply subject would be lost.</summary>
     public override IReadControl? ReadControl => Reader;
 
     /// <summary>The connection's name in log lines.</summary>

@@ -82,14 +82,14 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
         }
         catch (Exception e)
         {
-            // Whatever has failed, a cluster that nothing dials any more is cut off until this server is restarted.
+            // Keep dialing whatever has failed, or the cluster would be cut off until this server's restart.
             LogFault(Peers.Logger, cluster.Name, e);
         }
 
         return false;
     }
 
-    /// <summary>Checks the other server's greeting, and sends the login. Nothing confirms that but the first PONG.</summary>
+    /// <summary>Checks the other server's greeting, and sends the login. The first PONG is its only confirmation.</summary>
     private async Task<ClusterInfo> LogInAsync(PeerHandshake handshake, RouteUrl url, bool isEncrypted, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(TimerRange.Fit(Options.AuthTimeout), Peers.Time);

@@ -45,7 +45,7 @@ internal sealed record ClusterInfo
 
     public int GatewayCmd { get; init; }
 
-    /// <summary>Whether the server knows the ways that begin with <c>_GR_</c>.</summary>
+    /// <summary>Whether the server understands reply subjects with the routing prefix <c>_GR_</c>.</summary>
     public bool GatewayNrp { get; init; }
 
     /// <summary>Whether the server announces all its interest. Before nats-server 2.9 it expected all messages instead.</summary>

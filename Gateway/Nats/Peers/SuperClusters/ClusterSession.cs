@@ -15,7 +15,7 @@ internal sealed record ClusterServices(PeerServices Peers, SuperClusterMesh Mesh
 /// <summary>One connection between clusters from the end of its handshake to the last byte, whichever of the two servers dialed.</summary>
 internal sealed partial class ClusterSession : IDisposable
 {
-    /// <summary>Round trips of which the shortest counts, since the PING of a busy connection is late too.</summary>
+    /// <summary>Number of recent round trips that are kept. The shortest is used, since a busy connection also delays its PINGs.</summary>
     private const int RoundTripCount = 5;
 
     private readonly ClusterInfo _info;
@@ -79,7 +79,7 @@ internal sealed partial class ClusterSession : IDisposable
         Connection.NoteReason(ClosedReason.ClientClosed);
         Mesh.Remove(Connection, _dialed);
         Mesh.Calls.OnClosed(Connection);
-        // A login that is refused again and again has one line in the log, the dialer's.
+        // A login that is refused repeatedly is logged once, by the dialer.
         var level = HasAnswered || _dialed is null ? LogLevel.Information : LogLevel.Debug;
         LogClosed(Peers.Logger, level, Connection, ClosedReasons.Text(Connection.ClosedReason!.Value), Connection.Terms.Cluster);
         await Connection.EndSoonAsync(writing, Peers.Time);

@@ -27,14 +27,14 @@ public sealed record ClusterState(string Name, bool IsConfigured, bool IsInReach
     /// <summary>Messages that came over the present inbound connections.</summary>
     public long ReceivedCount { get; init; }
 
-    /// <summary>Messages that found an outbound connection full, since the cluster is known.</summary>
+    /// <summary>Messages that were dropped because an outbound connection was full, since the cluster became known.</summary>
     public long DroppedCount { get; init; }
 }
 
 /// <summary>Another cluster that this server dials, with its addresses. Changed under the lock of the <see cref="SuperClusterMesh"/>.</summary>
 internal sealed class RemoteCluster(string name)
 {
-    /// <summary>Discovered servers that are remembered, beside the configured ones; and as many refused ones.</summary>
+    /// <summary>Limit on discovered servers, beside the configured ones, and also on refused servers.</summary>
     public const int MaxServers = 256;
 
     public string Name => name;
@@ -71,7 +71,7 @@ internal sealed class RemoteCluster(string name)
     public RouteUrl[] FindUrls(bool withDiscovered) =>
         [.. (Configured?.Urls ?? []).Concat(withDiscovered ? Discovered : []).DistinctBy(static url => url.Address, StringComparer.OrdinalIgnoreCase)];
 
-    /// <summary>Remembers addresses, in place of the known ones if they are all that the cluster has.</summary>
+    /// <summary>Adds addresses to the known ones, or replaces those if the list is complete.</summary>
     public void Discover(IReadOnlyList<string>? addresses, bool areAll)
     {
         var named = (

@@ -28,7 +28,7 @@ public sealed class SuperClusterMesh : IClusterName
     private readonly Dictionary<string, RemoteCluster> _clusters = new(StringComparer.Ordinal);
     private readonly HashSet<ClusterConnection> _inbound = [];
 
-    /// <summary>Clusters that a reload has removed. They would come back at once, since their servers dial this one.</summary>
+    /// <summary>Clusters that a reload has removed. Without this set they would be discovered again at once, since their servers dial this one.</summary>
     private readonly HashSet<string> _removed = new(StringComparer.Ordinal);
 
     private readonly CurrentSettings _settings;
@@ -206,7 +206,9 @@ public sealed class SuperClusterMesh : IClusterName
         Changed?.Invoke();
     }
 
-    /// <summary>Names the clusters in reach again. Two that have only discovered each other forget that when their own connection is down.</summary>
+    /// <summary>
+    /// Announces the clusters in reach again. Two clusters that know each other only by discovery forget each other when their connection is down.
+    /// </summary>
     internal void Gossip()
     {
         lock (_gate)
@@ -285,7 +287,7 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Forgets a cluster that another has named and that was never reached; false for any other, whose connection may only be cut.</summary>
+    /// <summary>Forgets a discovered cluster that was never reached. False for any other, whose outage may be temporary.</summary>
     internal bool TryForget(RemoteCluster cluster)
     {
         lock (_gate)
@@ -400,7 +402,9 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Names a cluster to another server of this one, which tells that INFO from a description by an id that is not the route's.</summary>
+    /// <summary>
+    /// Tells another server of this cluster about a remote cluster. The INFO has another id than the route, so it is not taken for this server's description.
+    /// </summary>
     private void Introduce(RemoteCluster cluster, RouteConnection route)
     {
         var gossip = _description.Name(cluster.Name, AddressesOf(cluster));
