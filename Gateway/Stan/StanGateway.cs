@@ -202,7 +202,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     public async Task StopAsync()
     {
         StopListening();
-        await (_reference is null ? Task.CompletedTask : _registration.StopAsync());
+        if (_reference is not null)
+        {
+            await _registration.StopAsync();
+        }
     }
 
     public void Dispose() => _registration.Dispose();

@@ -93,7 +93,10 @@ public sealed partial class ClusterAdministration(
 
             // Wait until the change is applied here, so that the next request to this silo sees it.
             await host.Metadata.PassBarrierAsync();
-            await (result.Error is null ? change.Finish() : Task.CompletedTask);
+            if (result.Error is null)
+            {
+                await change.Finish();
+            }
         }
 
         return result.Error is { } error

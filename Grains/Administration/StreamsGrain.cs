@@ -152,7 +152,11 @@ public sealed partial class StreamsGrain(
     public Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags) =>
         MoveAsync(name, tags.Length > 0 ? FormatLevels.Zones : FormatLevels.Placement, async placement =>
         {
-            await (tags.Length > 0 ? silos.GatherTagsAsync() : Task.CompletedTask);
+            if (tags.Length > 0)
+            {
+                await silos.GatherTagsAsync();
+            }
+
             return await host.Metadata.MoveReplicaAsync(placement.Group, server is null ? default : host.Services.Peers.Current.NumberOf(server), tags);
         });
 

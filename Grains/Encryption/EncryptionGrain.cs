@@ -61,7 +61,11 @@ public sealed class EncryptionGrain(
         var servers = host.Services.Peers.Current.Silos.Values;
         if (offer.SeesOtherKey || !IsOwn(offer.Fingerprint) || (isAwaited && servers.Length > 1 && !servers.All(silo => offer.Holders.Contains(silo.Name))))
         {
-            await (isAwaited ? Task.CompletedTask : SaveAsync(new() { Fingerprint = known.Fingerprint, Former = known.Former, Awaited = offer.Fingerprint }));
+            if (!isAwaited)
+            {
+                await SaveAsync(new() { Fingerprint = known.Fingerprint, Former = known.Former, Awaited = offer.Fingerprint });
+            }
+
             return Answer(KeyVerdict.Waiting);
         }
 

@@ -260,7 +260,10 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
             {
                 var message = await subscriber.ReceiveAsync();
                 Assert.Equal((topic, filter), (message.Topic, message.Payload));
-                await (qos == 1 ? subscriber.AckAsync(PubAck, message.Id) : Task.CompletedTask);
+                if (qos == 1)
+                {
+                    await subscriber.AckAsync(PubAck, message.Id);
+                }
             }
 
             Assert.Equal("", await subscriber.TakeAsync());

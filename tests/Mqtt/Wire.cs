@@ -192,7 +192,11 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
     public async Task<string> TakeAsync()
     {
         var message = await ReceiveAsync();
-        await (message.Qos == 1 ? AckAsync(PubAck, message.Id) : Task.CompletedTask);
+        if (message.Qos == 1)
+        {
+            await AckAsync(PubAck, message.Id);
+        }
+
         return message.Payload;
     }
 

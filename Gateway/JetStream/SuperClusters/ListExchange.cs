@@ -80,7 +80,11 @@ internal sealed partial class ListExchange
 
     private async Task<bool> TryCompareAsync(string cluster, bool isExact)
     {
-        await (isExact ? _stored.CatchUpAsync() : Task.CompletedTask);
+        if (isExact)
+        {
+            await _stored.CatchUpAsync();
+        }
+
         for (var tries = 0; tries < MaxTries; tries++)
         {
             var known = _stored.Describe(cluster);

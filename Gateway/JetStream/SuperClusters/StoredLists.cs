@@ -69,7 +69,11 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
         {
             var outcomes = await Task.WhenAll(parts.Select(part =>
                 LeaderCalls.RetryAsync(time, () => Grain.PutAsync(new DirectoryRow(cluster, part.Key, known[part.Key].Version, part.Value)))));
-            await (parts.Count > 0 ? CatchUpAsync() : Task.CompletedTask);
+            if (parts.Count > 0)
+            {
+                await CatchUpAsync();
+            }
+
             KeepUnstored(cluster, []);
             return !outcomes.Contains(false);
         }

@@ -81,7 +81,10 @@ internal sealed partial class SuperCluster
     {
         var loops = Task.WhenAll(WatchAsync(stopping), CompareAsync(stopping), IntroduceAsync(stopping));
         await loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (stopping.IsCancellationRequested ? Task.CompletedTask : loops);
+        if (!stopping.IsCancellationRequested)
+        {
+            await loops;
+        }
     }
 
     private async Task WatchAsync(CancellationToken stopping)

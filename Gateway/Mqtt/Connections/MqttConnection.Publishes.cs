@@ -270,7 +270,11 @@ internal sealed partial class MqttConnection
             }
 
             // A client that expects no acknowledgement does not wait for the streams that capture its messages.
-            await (_acks.Count > 0 ? WhenStoredAsync() : Task.CompletedTask);
+            if (_acks.Count > 0)
+            {
+                await WhenStoredAsync();
+            }
+
             foreach (var packetId in _received)
             {
                 _session!.Confirm(packetId);

@@ -145,7 +145,11 @@ internal sealed partial class MqttConnection
             return (ReasonCode)record.Qos;
         });
         session.Subscribe([.. all.Values], end);
-        await (readsLog || session.IsPersistent ? session.SaveAsync() : Task.CompletedTask);
+        if (readsLog || session.IsPersistent)
+        {
+            await session.SaveAsync();
+        }
+
         var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
         _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));
         session.Resume(wantRetained, retainedEnd);
@@ -175,7 +179,11 @@ internal sealed partial class MqttConnection
             return ReasonCode.Success;
         });
         session.Subscribe([.. all], end: 0);
-        await (readLog || session.IsPersistent ? session.SaveAsync() : Task.CompletedTask);
+        if (readLog || session.IsPersistent)
+        {
+            await session.SaveAsync();
+        }
+
         _output!.Send(PacketWriter.UnsubAck(_isVersion5, packet.Id, results));
     }
 

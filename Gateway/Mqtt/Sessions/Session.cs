@@ -214,7 +214,10 @@ internal sealed partial class Session : IDisposable
     {
         try
         {
-            await (Volatile.Read(ref _isSaveDue) && !Volatile.Read(ref _isEnded) ? SaveAsync() : Task.CompletedTask);
+            if (Volatile.Read(ref _isSaveDue) && !Volatile.Read(ref _isEnded))
+            {
+                await SaveAsync();
+            }
         }
         catch (Exception exception)
         {

@@ -208,7 +208,11 @@ public sealed class RunningChangeTests(TestCertificates certificates) : IClassFi
             await node.StartAsync();
             await node.Process.WaitUntilHealthyAsync();
             await writer.ProgressAsync();
-            await (cluster.Nodes[0].Name == "g" ? UseGatewayAsync(cluster) : Task.CompletedTask);
+            if (cluster.Nodes[0].Name == "g")
+            {
+                await UseGatewayAsync(cluster);
+            }
+
             await (check?.Invoke() ?? Task.CompletedTask);
         }
     }

@@ -274,7 +274,10 @@ public sealed class ClusterLineTests : IAsyncLifetime
         for (var i = 1; i <= Count; i++)
         {
             client.Publish("bulk", payload);
-            await (i % 20 == 0 ? client.RoundTripAsync() : Task.CompletedTask);
+            if (i % 20 == 0)
+            {
+                await client.RoundTripAsync();
+            }
         }
 
         Assert.Equal(Count, received);

@@ -95,7 +95,10 @@ internal sealed class Things(int port, int processes, Tenants tenants, NatsConne
         await client.PublishAsync(Channel + ".too", "x");
         var subscription = await client.SubscribeAsync(Channel, static request => request.MaxInFlight = 1);
         await subscription.TakeAndAckAsync(1);
-        await (isClosed ? client.CloseAsync() : Task.CompletedTask);
+        if (isClosed)
+        {
+            await client.CloseAsync();
+        }
     }
 
     private async Task SubscribeToChannelAsync(string? durable, string? queue, string channel = Channel)

@@ -55,7 +55,10 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
         while (await PauseAsync(meanSeconds))
         {
             var random = new Random(Random.Next());
-            await (Step(action) ? work(random) : Task.CompletedTask);
+            if (Step(action))
+            {
+                await work(random);
+            }
         }
     }
 

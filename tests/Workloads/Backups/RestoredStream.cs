@@ -49,7 +49,11 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         }
 
         await PublishAsync(_count);
-        await (isLimitedLater ? LimitAsync(client) : Task.CompletedTask);
+        if (isLimitedLater)
+        {
+            await LimitAsync(client);
+        }
+
         _isPublishing = random.Chance(0.6) && !_discardsOld;
         _publishing = KeepPublishingAsync(new Random(random.Next()));
         _backup = workload.Step($"backs {name} up as a {way}") ? await _keeper.BackUpAsync(way, random) : null;
@@ -59,7 +63,11 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
     /// <param name="second">Client of the second operator.</param>
     public async Task RestoreAsync(JetStreamClient second)
     {
-        await (_backup is null ? Task.CompletedTask : ReplaceAsync(_backup, new StreamKeeper(workload, site, second, _past)));
+        if (_backup is not null)
+        {
+            await ReplaceAsync(_backup, new StreamKeeper(workload, site, second, _past));
+        }
+
         _isPublishing = false;
         await _publishing;
         await PublishAsync(_discardsOld ? 0 : random.Next(4));
@@ -92,7 +100,11 @@ internal sealed class RestoredStream(Workload workload, Site site, JetStreamClie
         }
 
         var info = await auditor.InsistAsync($"STREAM.INFO.{name}");
-        await (info.Error == ApiAnswer.StreamNotFound ? Task.CompletedTask : auditor.ReadIntoAsync(name, stored));
+        if (info.Error != ApiAnswer.StreamNotFound)
+        {
+            await auditor.ReadIntoAsync(name, stored);
+        }
+
         stored.Close();
 
         // A loss that the stream itself shows is no fault of the backups of its site.

@@ -38,7 +38,11 @@ public sealed class RestoresWorkload(World world) : Workload(world)
                 await _streams[^1].BackUpAsync(first, hasNewKey);
             }
 
-            await (hasNewKey && Step($"gives {_site} a new key") ? this.ChangeKeyAsync(_site) : Task.CompletedTask);
+            if (hasNewKey && Step($"gives {_site} a new key"))
+            {
+                await this.ChangeKeyAsync(_site);
+            }
+
             foreach (var stream in _streams.Skip(before))
             {
                 await stream.RestoreAsync(second);

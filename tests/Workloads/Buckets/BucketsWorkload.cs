@@ -150,7 +150,11 @@ public sealed class BucketsWorkload(World world) : Workload(world)
             if (Step($"backs {_bucket.Stream} up as a {way}{(rush is null ? "" : ", while keys are overwritten quickly")}"))
             {
                 var taking = _keeper.BackUpAsync(way, own);
-                await (rush is null ? Task.CompletedTask : RushAsync(rush, until: taking));
+                if (rush is not null)
+                {
+                    await RushAsync(rush, until: taking);
+                }
+
                 _backups.AddRange(await taking is { } backup ? [backup] : []);
             }
         }

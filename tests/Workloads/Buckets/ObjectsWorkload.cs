@@ -98,7 +98,11 @@ public sealed class ObjectsWorkload(World world) : Workload(world)
             }
             else if (await PutAsync(client, $"$O.files.M.{client.Name}-{number}", random.Chance(0.2) ? 0 : random.Size(1, 12)) is { } next)
             {
-                await (objects[number] is { } former ? PurgeAsync(client, former.ChunkSubject) : Task.CompletedTask);
+                if (objects[number] is { } former)
+                {
+                    await PurgeAsync(client, former.ChunkSubject);
+                }
+
                 objects[number] = next;
             }
         }

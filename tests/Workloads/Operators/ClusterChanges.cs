@@ -97,7 +97,10 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
             var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
             isRemoved = plan.IsDone && plan.Output.Contains("as soon as others have", StringComparison.Ordinal) && await RemoveHeldAsync(server, asked);
         }));
-        await (isRemoved ? RejoinAsync(server, asked, "a live server is removed") : Task.CompletedTask);
+        if (isRemoved)
+        {
+            await RejoinAsync(server, asked, "a live server is removed");
+        }
     }
 
     private static bool IsGone(CommandResult result) => result.Errors.Contains("was removed", StringComparison.Ordinal);

@@ -55,7 +55,11 @@ public sealed class LimitsWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
-        await (MayRefuseAll ? Task.CompletedTask : this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(_stream.Owner)));
+        if (!MayRefuseAll)
+        {
+            await this.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(_stream.Owner));
+        }
+
         await _stream.RestAsync();
         await JudgeAsync(_stream.Owner, _stored, backup: null);
         var info = new ApiAnswer(Message: null);

@@ -71,7 +71,11 @@ public sealed class PublishingWorkload(World world) : Workload(world)
     public override async Task SettleAsync()
     {
         await this.RequireWriteAsync(_publications.Stored.Kind, PublishPlainAsync);
-        await (_subscriber is null ? Task.CompletedTask : ProbeRepublishingAsync());
+        if (_subscriber is not null)
+        {
+            await ProbeRepublishingAsync();
+        }
+
         await _stream.RestAsync();
         var stored = await _stream.AuditAsync(_stream.Owner);
         ExcuseUnsynced(stored);
