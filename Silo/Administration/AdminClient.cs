@@ -68,10 +68,9 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
         {
             return await ask(limit.Token);
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (OperationCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            // The cancellation is left out as a cause: commands print the innermost message, and its own says nothing.
-            throw new HttpRequestException($"No answer within {_timeout.TotalSeconds} seconds. {connection.AdviceOnSilence}".TrimEnd());
+            throw new HttpRequestException($"No answer within {_timeout.TotalSeconds} seconds. {connection.AdviceOnSilence}".TrimEnd(), exception);
         }
     }
 }

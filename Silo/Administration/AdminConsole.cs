@@ -162,7 +162,10 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
     private async Task<int> ReportUnavailableAsync(AdminClient client, HttpRequestException exception)
     {
-        var cause = exception.InnerException is JsonException or NatsNoRespondersException ? exception : exception.GetBaseException();
+        // The innermost message usually says most, as "Connection refused" does. These three say less than the sentence that we have put around them.
+        var cause = exception.InnerException is JsonException or NatsNoRespondersException or OperationCanceledException
+            ? exception
+            : exception.GetBaseException();
         await errors.WriteLineAsync($"{client.Address}: {cause.Message}");
         if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
         {
