@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Text;
 
 namespace Bayou.Records;
 
@@ -47,12 +48,12 @@ public static class Wildcards
     /// <summary>The pattern of the subjects that match both patterns; null if there are none.</summary>
     public static string? Intersect(ReadOnlySpan<char> one, ReadOnlySpan<char> other)
     {
-        var common = string.Empty;
+        var common = new StringBuilder();
         while (true)
         {
             if (Is(one, Rest) || Is(other, Rest))
             {
-                return string.Concat(common, Is(one, Rest) ? other : one);
+                return common.Append(Is(one, Rest) ? other : one).ToString();
             }
 
             var left = FirstToken(one, out var leftEnd);
@@ -62,12 +63,13 @@ public static class Wildcards
                 return null;
             }
 
-            common = string.Concat(common, Is(left, One) ? right : left, leftEnd < 0 ? "" : ".");
+            common.Append(Is(left, One) ? right : left);
             if (leftEnd < 0)
             {
-                return common;
+                return common.ToString();
             }
 
+            common.Append(Separator);
             one = one[(leftEnd + 1)..];
             other = other[(rightEnd + 1)..];
         }

@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
 
@@ -39,7 +40,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private readonly RangeSet _skipped = new();
 
     /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
-    private FilterTree<InterestedReader>? _needs;
+    private PatternTree<InterestedReader>? _needs;
     private bool _isUnreadable;
 
     /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
@@ -69,7 +70,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    private FilterTree<InterestedReader> Needs => _needs ??= CollectNeeds();
+    private PatternTree<InterestedReader> Needs => _needs ??= CollectNeeds();
 
     /// <summary>Whether a consumer or a copying stream wants messages of a subject.</summary>
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
@@ -328,9 +329,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         return _found;
     }
 
-    private FilterTree<InterestedReader> CollectNeeds()
+    private PatternTree<InterestedReader> CollectNeeds()
     {
-        var (needs, known) = (new FilterTree<InterestedReader>(), _consumers.ToDictionary());
+        var (needs, known) = (new PatternTree<InterestedReader>(), _consumers.ToDictionary());
         _consumers.Clear();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Streams;
 /// </summary>
 internal sealed class MatchCounts(MessageSubjects subjects)
 {
-    private readonly FilterTree<MatchCount> _filters = new();
+    private readonly PatternTree<MatchCount> _filters = new();
     private readonly HashSet<MatchCount> _all = [];
     private readonly List<MatchCount> _found = [];
 

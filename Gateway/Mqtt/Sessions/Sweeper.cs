@@ -5,6 +5,7 @@ using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -31,7 +32,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     private const int PageLength = 1024;
 
     private readonly Dictionary<string, Entry> _sessions = new(StringComparer.Ordinal);
-    private readonly FilterIndex<Entry> _index = new();
+    private readonly PatternTree<Entry> _index = new();
     private ulong _version;
 
     /// <summary>The end of the log and the version of the sessions at the last trim that left nothing to do.</summary>
@@ -227,7 +228,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             var page = await stores.Log.Stream.InspectAsync(new StreamQuestion(">", Behind: behind));
             foreach (var (name, count) in page.Subjects)
             {
-                _index.Find(name, found);
+                TopicFilter.FindMatches(_index, name, found);
                 subjects.Add(new LogSubject(name, count, Math.Min(end, found.Min(static entry => (ulong?)entry.Floor) ?? end)));
                 found.ForEach(entry => loads[entry] = loads.GetValueOrDefault(entry) + count);
                 found.Clear();

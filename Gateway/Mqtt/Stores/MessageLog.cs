@@ -1,5 +1,6 @@
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Stores;
 
@@ -20,7 +21,7 @@ internal interface ILogReader
 internal sealed class MessageLog
 {
     private readonly Lock _gate = new();
-    private readonly FilterIndex<ILogReader> _index = new();
+    private readonly PatternTree<ILogReader> _index = new();
     private readonly Dictionary<ILogReader, string[]> _readers = [];
     private readonly List<ILogReader> _found = [];
     private readonly SharedCall<ulong> _end;
@@ -100,7 +101,7 @@ internal sealed class MessageLog
         {
             foreach (var message in excerpt.Messages)
             {
-                _index.Find(message.Subject, _found);
+                TopicFilter.FindMatches(_index, message.Subject, _found);
                 foreach (var reader in _found)
                 {
                     reader.Offer(message);

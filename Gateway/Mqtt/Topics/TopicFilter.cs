@@ -45,6 +45,10 @@ internal sealed record TopicFilter(string[] Patterns, string? Group)
     public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject) =>
         Wildcards.MatchesStored(pattern, subject) && !IsHidden(pattern, subject);
 
+    /// <summary>Adds the items whose patterns match a subject to a list, by the same rules as <see cref="Matches"/>.</summary>
+    public static void FindMatches<T>(PatternTree<T> patterns, string subject, List<T> found)
+        where T : class => patterns.Find(subject, found, skipsLeadingWildcards: subject.StartsWith('$'));
+
     private static string Translate(string levels)
     {
         var tokens = new ArrayBufferWriter<byte>();

@@ -36,7 +36,19 @@ public abstract class Peer : Connection
     internal Peer? Successor { get; set; }
 
     /// <summary>The connection over which the other server is to be sent messages.</summary>
-    internal Peer Target => Successor?.Target ?? this;
+    internal Peer Target
+    {
+        get
+        {
+            var newest = this;
+            while (newest.Successor is { } next)
+            {
+                newest = next;
+            }
+
+            return newest;
+        }
+    }
 
     /// <summary>
     /// Whether the other server is outside this one's streaming cluster, so that it cannot itself answer its clients' requests to that cluster.

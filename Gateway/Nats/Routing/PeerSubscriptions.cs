@@ -25,7 +25,7 @@ internal sealed class PeerSubscriptions(Peer peer)
         }
     }
 
-    /// <summary>Whether a subject of a leaf may go into the tree, which is walked by recursion.</summary>
+    /// <summary>Whether a subject of a leaf or another cluster may go into the tree, where each of its tokens costs a node.</summary>
     public static bool IsShallow(ReadOnlySpan<byte> subject) => SubjectRules.CountTokens(subject) <= MaxTokens;
 
     /// <summary>Whether the other server, or a leaf of it, has subscribed to exactly this subject, rather than to a pattern that covers it.</summary>

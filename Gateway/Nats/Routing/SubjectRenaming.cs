@@ -52,7 +52,9 @@ internal sealed partial class SubjectRenaming
             return "each wildcard needs a place in the new subject";
         }
 
-        var back = numbered.Select(token => IsPlace(token) ? $"${Array.IndexOf(places, token) + 1}" : token);
+        var positions = places.Index().DistinctBy(static place => place.Item, StringComparer.Ordinal)
+            .ToDictionary(static place => place.Item, static place => place.Index + 1, StringComparer.Ordinal);
+        var back = numbered.Select(token => IsPlace(token) ? $"${positions[token]}" : token);
         SubjectTransform? toThere = null;
         var problem = SubjectTransform.Parse(there, string.Join('.', tokens), out var toHere)
             ?? SubjectTransform.Parse(string.Join('.', pattern), string.Join('.', back), out toThere);

@@ -16,6 +16,7 @@ internal sealed class SubjectTree
     private readonly Dictionary<byte[], MatchResult> _cache = new(Utf8KeyComparer.Instance);
     private readonly Dictionary<byte[], MatchResult>.AlternateLookup<ReadOnlySpan<byte>> _cacheBySpan;
     private readonly MatchCollector _collector = new();
+    private readonly Stack<(SubjectTreeNode Node, int Start)> _forks = new();
     private HashSet<MatchCache>? _publishersCaches;
     private volatile SubjectMappings? _mappings;
     private long _generation;
@@ -195,7 +196,7 @@ internal sealed class SubjectTree
             return false;
         }
 
-        SubjectTreeNode.Remove(_root, subscription, subscription.Subject);
+        _root.Remove(subscription);
         subscription.IsInTree = false;
         _removeCount++;
         _count--;
@@ -212,7 +213,8 @@ internal sealed class SubjectTree
         }
 
         _collector.Begin(key);
-        _root.Collect(subject, _collector);
+        _forks.Clear();
+        _root.Collect(subject, _collector, _forks);
         return _collector.ToResult(_generation);
     }
 

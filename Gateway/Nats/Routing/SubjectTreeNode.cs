@@ -13,9 +13,9 @@ internal sealed class SubjectTreeNode
     private List<PeerSubscription>? _peers;
     private Dictionary<byte[], SubjectTreeQueueGroup>? _queueGroups;
 
-    private bool IsEmpty =>
-        _plain is null && _internals is null && _peers is null && _queueGroups is null
-        && _literals is null && _partialWildcard is null && _fullWildcard is null;
+    private bool HasSubscriptions => _plain is not null || _internals is not null || _peers is not null || _queueGroups is not null;
+
+    private int ChildCount => (_literals?.Count ?? 0) + (_partialWildcard is null ? 0 : 1) + (_fullWildcard is null ? 0 : 1);
 
     public SubjectTreeNode GetOrAddChild(ReadOnlySpan<byte> token)
     {
@@ -63,53 +63,63 @@ internal sealed class SubjectTreeNode
         }
     }
 
-    /// <summary>Adds everything that matches the rest of a subject below this node.</summary>
-    public void Collect(ReadOnlySpan<byte> rest, MatchCollector collector)
+    /// <summary>Adds everything below this node that matches a subject. A loop, since clients choose how deep the tree is.</summary>
+    /// <param name="subject">Has no empty token.</param>
+    /// <param name="collector">Takes the subscriptions.</param>
+    /// <param name="forks">An empty stack for the literal branches that wait while a <c>*</c> is followed, each with the start of its next token.</param>
+    public void Collect(ReadOnlySpan<byte> subject, MatchCollector collector, Stack<(SubjectTreeNode Node, int Start)> forks)
     {
-        _fullWildcard?.CollectHere(collector);
-        var dot = rest.IndexOf(SubjectRules.Separator);
-        var token = dot < 0 ? rest : rest[..dot];
-        _partialWildcard?.Continue(rest, dot, collector);
-        if (_literals is null)
+        (SubjectTreeNode Node, int Start) place = (this, 0);
+        do
         {
-            return;
-        }
+            var (node, start) = place;
+            while (node is not null && start < subject.Length)
+            {
+                node._fullWildcard?.CollectHere(collector);
+                var rest = subject[start..];
+                var token = rest.IndexOf(SubjectRules.Separator) is >= 0 and var dot ? rest[..dot] : rest;
+                start += token.Length + 1;
+                SubjectTreeNode? literal = null;
+                if (node._literals is not null)
+                {
+                    collector.NoteLookup(Math.Max(0, subject.Length - start));
+                    node._literals.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(token, out literal);
+                }
 
-        collector.NoteLookup(dot < 0 ? 0 : rest.Length - dot - 1);
-        if (_literals.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(token, out var child))
-        {
-            child.Continue(rest, dot, collector);
+                if (literal is not null && node._partialWildcard is not null)
+                {
+                    forks.Push((literal, start));
+                }
+
+                node = node._partialWildcard ?? literal;
+            }
+
+            node?.CollectHere(collector);
         }
+        while (forks.TryPop(out place));
     }
 
-    /// <summary>Takes a subscription out of the tree below a node, and the nodes that it leaves empty.</summary>
-    public static void Remove(SubjectTreeNode node, Subscription subscription, ReadOnlySpan<byte> rest)
+    /// <summary>Takes a subscription out of the tree below this node, together with the nodes that only it needed.</summary>
+    public void Remove(Subscription subscription)
     {
-        if (rest.IsEmpty)
+        ReadOnlySpan<byte> subject = subscription.Subject;
+
+        // The last node on the way that another subscription needs too, and the token that leads on from it.
+        var (node, shared, branch) = (this, this, default(Range));
+        foreach (var token in SubjectRules.Tokens(subject))
         {
-            node.RemoveHere(subscription);
-            return;
+            if (node == this || node.HasSubscriptions || node.ChildCount > 1)
+            {
+                (shared, branch) = (node, token);
+            }
+
+            node = node.GetOrAddChild(subject[token]);
         }
 
-        var dot = rest.IndexOf(SubjectRules.Separator);
-        var token = dot < 0 ? rest : rest[..dot];
-        var child = node.GetOrAddChild(token);
-        Remove(child, subscription, dot < 0 ? default : rest[(dot + 1)..]);
-        if (child.IsEmpty)
+        node.RemoveHere(subscription);
+        if (!node.HasSubscriptions && node.ChildCount == 0)
         {
-            node.RemoveChild(token);
-        }
-    }
-
-    private void Continue(ReadOnlySpan<byte> rest, int dot, MatchCollector collector)
-    {
-        if (dot < 0)
-        {
-            CollectHere(collector);
-        }
-        else
-        {
-            Collect(rest[(dot + 1)..], collector);
+            shared.RemoveChild(subject[branch]);
         }
     }
 

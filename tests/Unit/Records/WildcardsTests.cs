@@ -40,7 +40,7 @@ public sealed class WildcardsTests
     [Fact]
     public void TheTreeOfFilters_FindsWhatTheRulesSay() => Gen.Select(Patterns.Array[1, 12], Patterns).ForAll(static (patterns, asked) =>
     {
-        var (tree, kept) = (new FilterTree<string>(), patterns.Distinct().Order(StringComparer.Ordinal).ToList());
+        var (tree, kept) = (new PatternTree<string>(), patterns.Distinct().Order(StringComparer.Ordinal).ToList());
         kept.ForEach(pattern => tree.Add(SubjectFilter.Of([pattern])!, pattern));
         Assert.Equal(kept.Where(pattern => Wildcards.Overlap(pattern, asked)), tree.FindOverlapping(SubjectFilter.Of([asked])!).Order(StringComparer.Ordinal));
         foreach (var subject in Subjects.Select(Bytes))

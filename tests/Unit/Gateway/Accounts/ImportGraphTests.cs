@@ -36,6 +36,16 @@ public sealed class ImportGraphTests
         ImportOptions Make() => new() { Account = Choose(Accounts), Subject = Choose(Subjects), To = Choose(Subjects), IsService = random.Next(4) == 0 };
     }
 
+    [Fact]
+    public void LoopOverASubjectOfManyTokens_IsFound()
+    {
+        var subject = string.Join('.', Enumerable.Repeat("a", 250_000));
+        var graph = new ImportGraph();
+        graph.Add("B", new() { Account = "A", Subject = subject, To = subject });
+
+        Assert.True(graph.IsInCycle("A", new() { Account = "B", Subject = subject, To = subject }));
+    }
+
     private static bool IsInCycle(ImportOptions import, List<(string Importer, ImportOptions Import)> all)
     {
         var reached = new HashSet<ImportOptions>(ReferenceEqualityComparer.Instance);

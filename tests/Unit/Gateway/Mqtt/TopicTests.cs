@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Records;
 using Bayou.TestKit;
 using Xunit;
 
@@ -34,13 +35,13 @@ public sealed class TopicTests
     [Fact]
     public void Index_FindsThePatternsThatMatch_AndIsEmptyOnceAllAreRemoved()
     {
-        var (random, index) = (new Random(TestSeed.Value), new FilterIndex<string>());
+        var (random, index) = (new Random(TestSeed.Value), new PatternTree<string>());
         string[] patterns = [.. Enumerable.Range(0, 200).Select(_ => Draw("a", "$b", "*") + (random.Next(3) == 0 ? ".>" : "")).Append(">").Distinct()];
         Array.ForEach(patterns, pattern => index.Add(pattern, pattern));
         for (var round = 0; round < 500; round++)
         {
             var (subject, found) = (Draw("a", "$b", "c"), new List<string>());
-            index.Find(subject, found);
+            TopicFilter.FindMatches(index, subject, found);
 
             Assert.Equal(
                 patterns.Where(pattern => TopicFilter.Matches(Encoding.UTF8.GetBytes(pattern), Encoding.UTF8.GetBytes(subject))).Order(StringComparer.Ordinal),

@@ -45,6 +45,21 @@ public sealed class SubjectTreeTests
         }, cases: 300);
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("*")]
+    public void SubscriptionOfHalfAMillionTokens_MatchesAndIsRemoved(string token)
+    {
+        var router = new SubjectRouter();
+        using var client = new FakeClient(router);
+        var subscription = client.Subscribe(string.Join('.', Enumerable.Repeat(token, 500_000)), "deep");
+        var subject = Encoding.ASCII.GetBytes(string.Join('.', Enumerable.Repeat("a", 500_000)));
+
+        Assert.Equal([subscription], router.Tree.Match(subject).Plain);
+        Assert.True(router.Tree.Remove(subscription));
+        Assert.Empty(router.Tree.Match(subject).Plain);
+    }
+
     [Fact]
     public void PublishersCache_AnswersAsTheTree()
     {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.Unit.Storage;
 
-public sealed class FilterTreeTests
+public sealed class FilterPatternsTests
 {
     private static readonly string[] Patterns = ["a", "a.b", "a.*", "a.>", "*", "*.b", "*.*", ">", "b.c.d", "b.*.d", "é.ü"];
 
@@ -20,7 +20,7 @@ public sealed class FilterTreeTests
     [InlineData(".")]
     public void Subject_FindsThoseThatMatchIt(string subject)
     {
-        var tree = new FilterTree<string>();
+        var tree = new PatternTree<string>();
         foreach (var pattern in Patterns)
         {
             tree.Add(SubjectFilter.Of([pattern])!, pattern);
@@ -33,7 +33,7 @@ public sealed class FilterTreeTests
     [Fact]
     public void Filter_FindsThoseThatOverlapWithIt()
     {
-        var tree = new FilterTree<string>();
+        var tree = new PatternTree<string>();
         Array.ForEach(Patterns, pattern => tree.Add(SubjectFilter.Of([pattern])!, pattern));
         Assert.All(Patterns.Concat(["c", "b.>", "*.c.>", "*.*.*", "b.c.d.e"]), asked => Assert.Equal(
             Patterns.Where(pattern => Wildcards.Overlap(pattern, asked)).Order(StringComparer.Ordinal),
@@ -43,7 +43,7 @@ public sealed class FilterTreeTests
     [Fact]
     public void WhatWasRemoved_IsNotFound()
     {
-        var tree = new FilterTree<string>();
+        var tree = new PatternTree<string>();
         var filter = SubjectFilter.Of(["a.b", "c.>"])!;
         tree.Add(filter, "one");
         tree.Add(filter, "two");
@@ -54,7 +54,7 @@ public sealed class FilterTreeTests
         Assert.Empty(Find(tree, "a.b"));
     }
 
-    private static List<string> Find(FilterTree<string> tree, string subject)
+    private static List<string> Find(PatternTree<string> tree, string subject)
     {
         var found = new List<string>();
         tree.Find(Encoding.UTF8.GetBytes(subject), found);
