@@ -22,6 +22,9 @@ public sealed class SubjectTransform
     /// <summary>Whether the transform uses functions that servers below format level 3 cannot parse.</summary>
     public bool IsRecent => Array.Exists(_destination, static token => token.IsRecent);
 
+    /// <summary>How often the destination refers to a wildcard of the source.</summary>
+    public int WildcardUses => _destination.Sum(static token => token.WildcardUses);
+
     /// <summary>Parses a transform. An empty source matches every subject.</summary>
     /// <returns>The error, in nats-server's words; null if the transform is valid.</returns>
     public static string? Parse(string source, string destination, out SubjectTransform? transform)

@@ -29,12 +29,11 @@ internal static class SubjectNames
     public static bool IsLiteral(string subject) => SubjectRules.IsLiteral(Encoding.UTF8.GetBytes(subject));
 
     /// <summary>Whether any subject matches a pattern in both lists.</summary>
-    public static bool Overlap(IReadOnlyList<string> some, IReadOnlyList<string> others) =>
-        some.Any(one => others.Any(other => Wildcards.Overlap(one, other)));
-
-    /// <summary>Whether another filter of a list matches all that the one at an index does.</summary>
-    public static bool IsCovered(IReadOnlyList<string> filters, int index) =>
-        filters.Where((other, place) => place != index && Wildcards.Covers(other, filters[index])).Any();
+    public static bool Overlap(IReadOnlyList<string> some, IReadOnlyList<string> others)
+    {
+        var (fewer, more) = some.Count < others.Count ? (some, others) : (others, some);
+        return fewer is [var only] ? more.Any(other => Wildcards.Overlap(only, other)) : fewer.Count > 0 && more.Any(new PatternList(fewer).Overlaps);
+    }
 
     /// <summary>Bytes of all keys and values.</summary>
     public static int CountBytes(IReadOnlyDictionary<string, string>? metadata) =>

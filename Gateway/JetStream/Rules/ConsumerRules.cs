@@ -233,12 +233,18 @@ internal static class ConsumerRules
     {
         { FilterSubject: not null, FilterSubjects: not null } => ConsumerDuplicateFilterSubjects,
         _ when config.Filters.Contains("") => ConsumerEmptyFilter,
-        _ => config.Filters
-            .Select((filter, index) => !SubjectNames.IsSubject(filter) ? StreamInvalidConfig("invalid subject")
-                : SubjectNames.IsCovered(config.Filters, index) ? ConsumerOverlappingSubjectFilters
-                : null)
-            .FirstOrDefault(static error => error is not null),
+        _ => CheckEachFilter(config.Filters),
     };
+
+    private static ApiError? CheckEachFilter(IReadOnlyList<string> filters)
+    {
+        var list = filters.Count > 1 ? new PatternList(filters) : null;
+        return filters
+            .Select((filter, index) => !SubjectNames.IsSubject(filter) ? StreamInvalidConfig("invalid subject")
+                : list?.IsCovered(index) == true ? ConsumerOverlappingSubjectFilters
+                : null)
+            .FirstOrDefault(static error => error is not null);
+    }
 
     private static string? FindWrongStart(ConsumerConfig config) => config switch
     {

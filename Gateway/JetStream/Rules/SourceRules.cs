@@ -1,6 +1,5 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 
 namespace Bayou.Gateway.JetStream.Rules;
@@ -12,8 +11,11 @@ internal static class SourceRules
     private const int MaxPrefixLength = 1024;
 
     /// <summary>Checks the origins of a request, also against the configurations of those that exist.</summary>
-    public static ApiError? Check(StreamConfig config, StreamLookup find)
+    public static ApiError? Check(StreamConfig config, StreamLookup lookup)
     {
+        // A lookup parses a configuration, and thousands of sources may name the same stream.
+        var found = new Dictionary<string, StreamConfig?>(StringComparer.Ordinal);
+        StreamLookup find = name => found.TryGetValue(name, out var other) ? other : found[name] = lookup(name);
         var stored = find(config.Name);
         HashSet<TransformConfig> known = [.. (stored?.Origins ?? []).SelectMany(static origin => origin.SubjectTransforms ?? [])];
         return (config.Mirror is { } mirror ? CheckMirror(config, mirror, find.Origin(mirror), known) : CheckSources(config, find, known))
@@ -50,10 +52,14 @@ internal static class SourceRules
         _ => null,
     };
 
-    private static ApiError? CheckMirrorTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known) => transforms
-        .Select((one, index) => StreamSubjectRules.CheckTransform(one, known.Contains(one), MirrorInvalidSubjectFilter, MirrorInvalidTransformDestination)
-            ?? (transforms.Skip(index + 1).Any(other => Wildcards.Overlap(one.Source, other.Source)) ? MirrorOverlappingSubjectFilters : null))
-        .FirstOrDefault(static error => error is not null);
+    private static ApiError? CheckMirrorTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known)
+    {
+        var filters = new PatternList([.. transforms.Select(static transform => transform.Source)]);
+        return transforms
+            .Select((one, index) => StreamSubjectRules.CheckTransform(one, known.Contains(one), MirrorInvalidSubjectFilter, MirrorInvalidTransformDestination)
+                ?? (filters.FindLaterOverlap(index) is null ? null : MirrorOverlappingSubjectFilters))
+            .FirstOrDefault(static error => error is not null);
+    }
 
     private static ApiError? CheckSources(StreamConfig config, StreamLookup find, HashSet<TransformConfig> known)
     {
@@ -75,11 +81,11 @@ internal static class SourceRules
     /// <summary>Filters of a source may overlap in part, unlike those of a mirror. The first transform that matches is applied.</summary>
     private static ApiError? CheckSourceTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known)
     {
-        List<string> filters = [.. transforms.Select(static transform => transform.Source)];
+        var filters = new PatternList([.. transforms.Select(static transform => transform.Source)]);
         return transforms
             .Select(one => StreamSubjectRules.CheckTransform(one, known.Contains(one), SourceInvalidSubjectFilter, SourceInvalidTransformDestination))
             .FirstOrDefault(static error => error is not null)
-            ?? (filters.Where((_, index) => SubjectNames.IsCovered(filters, index)).Any() ? SourceOverlappingSubjectFilters : null);
+            ?? (Enumerable.Range(0, transforms.Count).Any(filters.IsCovered) ? SourceOverlappingSubjectFilters : null);
     }
 
     private static ApiError? CheckExternal(ExternalConfig? external) => external switch
@@ -102,6 +108,9 @@ internal static class SourceRules
     {
         var visited = new HashSet<string>(StringComparer.Ordinal);
         var due = new Queue<StreamConfig>([config]);
+
+        // A stream is queued once, however many ways lead to it: their number can double with each step of a chain.
+        var queued = new HashSet<string>(StringComparer.Ordinal);
         while (due.TryDequeue(out var next))
         {
             visited.Add(next.Name);
@@ -109,7 +118,7 @@ internal static class SourceRules
             {
                 if (!visited.Contains(origin.Name))
                 {
-                    due.EnqueueIfThere(find(origin.Name));
+                    due.EnqueueIfThere(queued.Add(origin.Name) ? find(origin.Name) : null);
                 }
                 else if (next.Mirror is not null || origin.FilterSubject is not { } filter || SubjectNames.Overlap(next.Subjects, [filter]))
                 {

@@ -110,12 +110,14 @@ internal static class StreamRules
         find ??= static _ => null;
         config = WithDefaults(requested, limits);
         config = config.Mirror is { } mirror && find.Origin(mirror) is { } origin ? config with { MirrorDirect = origin.AllowDirect } : config;
+        var stored = find(config.Name);
         return CheckTexts(config)
-            ?? Invalid(MetadataKeys.OfStreams.FindMistake(config.Metadata, config.Metadata is null ? null : find(config.Name)?.Metadata))
+            ?? SizeRules.Check(config, stored)
+            ?? Invalid(MetadataKeys.OfStreams.FindMistake(config.Metadata, config.Metadata is null ? null : stored?.Metadata))
             ?? CheckNumbers(requested, limits)
             ?? Invalid(FindWrongWindow(config, limits) ?? FeatureRules.FindConflict(requested))
             ?? SourceRules.Check(requested, find)
-            ?? StreamSubjectRules.Check(requested, config, find(config.Name))
+            ?? StreamSubjectRules.Check(requested, config, stored)
             ?? (config.Placement?.Preferred is null ? null : StreamInvalidConfig("preferred server not permitted in placement"));
     }
 

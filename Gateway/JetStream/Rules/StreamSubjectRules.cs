@@ -75,10 +75,9 @@ internal static class StreamSubjectRules
     private static string? FindWrongSubject(StreamConfig config, StreamConfig? stored)
     {
         var known = new HashSet<string>(stored is { NoAck: false } ? stored.Subjects : [], StringComparer.Ordinal);
+        var list = new PatternList(config.Subjects);
         return config.Subjects.Select((subject, index) => FindWrong(subject, config, known.Contains(subject))
-                ?? (config.Subjects.Skip(index + 1).FirstOrDefault(later => Wildcards.Overlap(subject, later)) is { } other
-                    ? $"subject \"{subject}\" overlaps with \"{other}\""
-                    : null))
+                ?? (list.FindLaterOverlap(index) is { } other ? $"subject \"{subject}\" overlaps with \"{other}\"" : null))
             .FirstOrDefault(static reason => reason is not null);
     }
 

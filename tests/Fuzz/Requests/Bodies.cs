@@ -131,13 +131,22 @@ internal sealed class Bodies(Values values)
 
     private Value Subject(Func<string> usual) => new(() => Quote(usual()), () => Quote(values.ExtremeSubject()));
 
-    private Value List(Value item) => new(() => $"[{item.Usual()}]", () => values.Dice.Between(0, 7) switch
+    private Value List(Value item) => new(() => $"[{item.Usual()}]", () => values.Dice.Between(0, 8) switch
     {
         0 => $"[{item.Usual()},null]",
         1 => $"[{item.Usual()}{Repeat("," + item.Usual(), values.Dice.Pick(1, 255, 256, 3000))}]",
         < 5 => $"[{item.Usual()},{item.Extreme()}]",
-        _ => $"[{item.Extreme()}]",
+        < 8 => $"[{item.Extreme()}]",
+        _ => Numbered(item.Usual(), values.Dice.Pick(300, 10_000, int.MaxValue)),
     });
+
+    /// <summary>A list that fits into a request. Its subjects differ in a token, since equal ones are refused at once.</summary>
+    private static string Numbered(string item, int count)
+    {
+        var parts = item.Split('.', 2);
+        var numbers = Enumerable.Range(0, Math.Min(count, 1_000_000 / (item.Length + 8)));
+        return $"[{string.Join(',', numbers.Select(number => string.Join($".{number}.", parts)))}]";
+    }
 
     private Value Map(Func<string> key, Value item) => new(
         () => $"{{{Quote(key())}:{item.Usual()}}}",

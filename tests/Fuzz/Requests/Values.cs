@@ -51,6 +51,8 @@ internal sealed class Values(Dice dice)
         "$SYS.>", "_STAN.>", "$KV.A.>", "$DELAY.x", "stan.a",
     ];
 
+    private static readonly string DeepestJson = Repeat("[", 500_000) + Repeat("]", 500_000);
+
     public Dice Dice => dice;
 
     /// <summary>The stream that the next request is about.</summary>
@@ -95,7 +97,7 @@ internal sealed class Values(Dice dice)
     public string ExtremeSubject() => dice.Between(0, 9) switch
     {
         < 4 => $"{Prefix}.{new string(dice.Pick('k', 'k', 'k', '\xff'), ExtremeLength() - 2)}",
-        4 => Prefix + Repeat(".k", dice.Pick(32, 255, 256, 1900, 33_000)),
+        4 => Prefix + Repeat(".k", dice.Pick(32, 255, 256, 1900, 32_767, 33_000, 500_000)),
         < 7 => $"{Prefix}.{dice.Pick(Oddities)}",
         7 => dice.Pick(Oddities),
         8 => OtherStream().ToLowerInvariant() + ".x",
@@ -109,7 +111,7 @@ internal sealed class Values(Dice dice)
 
     public string ExtremeDestination(string prefix) => dice.Between(0, 5) switch
     {
-        0 => prefix + Repeat(".{{wildcard(1)}}", dice.Pick(18, 300)),
+        0 => prefix + Repeat(".{{wildcard(1)}}", dice.Pick(18, 256, 300, 60_000)),
         1 => $"{prefix}.{{{{{dice.Pick("partition", "random", "wildcard")}({ExtremeNumber()})}}}}",
         2 => $"{prefix}.{{{{{dice.Pick("left", "right", "splitFromLeft", "splitFromRight", "sliceFromLeft", "sliceFromRight")}(1,{ExtremeNumber()})}}}}",
         3 => $"{prefix}.{{{{split(1,{dice.Pick("x", "y", "", dice.Pick(Oddities))})}}}}",
@@ -120,5 +122,5 @@ internal sealed class Values(Dice dice)
     /// <summary>JSON that fits no field, or that readers of JSON stumble over.</summary>
     public string ExtremeJson() => dice.Pick(
         "null", "null", "true", "0", "\"\"", "[]", "{}", "[null]", "[[]]", "{\"\":null}", "\"\\ud800\"", "\"\xff\"", "{\"\\ud800\":1}", "{\"\xff\":1}",
-        "{\"a\":\"1\",\"a\":\"2\"}", Repeat("[", 100) + Repeat("]", 100), Repeat("9", 400));
+        "{\"a\":\"1\",\"a\":\"2\"}", Repeat("[", 100) + Repeat("]", 100), DeepestJson, Repeat("9", 400));
 }
