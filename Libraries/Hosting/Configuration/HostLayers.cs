@@ -76,7 +76,8 @@ internal static class HostLayers
     /// <summary>A section whose keys are all numbers is an array.</summary>
     private static ConfigValue ToValue(IConfigurationSection section, Func<string, SourceLocation> location)
     {
-        var children = section.GetChildren().ToList();
+        // The depth comes from a name, which may be of any length. No option lies this deep, so the part above is reported as unknown.
+        var children = section.Path.AsSpan().Count(':') < ConfigParser.MaxDepth ? section.GetChildren().ToList() : [];
         if (children.Count == 0)
         {
             return SecretKeys.TextFor(section.Key, section.Value ?? "");

@@ -221,6 +221,26 @@ public sealed class ConfigLanguageTests
     }
 
     [Fact]
+    public void NestingAcrossIncludes_CountsTogether()
+    {
+        var context = new ConfigReadContext(
+            static _ => null, static path => $"{string.Concat(Enumerable.Repeat("a {", 60))} include x{path}\n{new string('}', 60)}", SecretKeys.Contain);
+
+        var failure = Assert.Throws<ConfigSyntaxException>(() => ConfigParser.ParseFile("main.conf", context));
+        Assert.Contains("includes and variables are nested more than 64 deep", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("[$NAMEx]")]
+    [InlineData("{ include main.conf\n}")]
+    public void VariablesThatLeadOnWithoutEnd_AreReadAsTextsInTheEnd(string value)
+    {
+        var context = new ConfigReadContext(name => value.Replace("NAME", name, StringComparison.Ordinal), static _ => "a: $x", SecretKeys.Contain);
+
+        Assert.IsType<ConfigText>(Assert.Single(ConfigParser.ParseFile("main.conf", context).Entries).Value);
+    }
+
+    [Fact]
     public void ATextCutAnywhere_IsReadOrRefusedButNeverHangs()
     {
         const string Text = "a: { b: [1, \"x\\t\", 'y'], c: (\nz\n) } # w\ninclude sub/two.conf\nd: 2006-01-02T15:04:05Z, e: -1.5; f: 1kb\ng: $NUMBER";

@@ -46,6 +46,14 @@ public sealed class HostLayersTests
     }
 
     [Fact]
+    public void NameOfThousandsOfParts_IsAnUnknownField()
+    {
+        var environment = With().AndVariables(("BAYOU__" + string.Join("__", Enumerable.Repeat("A", 30_000)), "1"));
+
+        Assert.Equal(["bayou: environment variable BAYOU__A: unknown field \"A\""], Errors(ServerConfiguration.Load([], environment)));
+    }
+
+    [Fact]
     public void BrokenSettings_AreAnError() =>
         Assert.StartsWith("bayou: appsettings.json: ", Assert.Single(Errors(ServerConfiguration.Load([], With(("appsettings.json", "{"))))),
             StringComparison.Ordinal);

@@ -15,7 +15,7 @@ namespace Bayou.Hosting.Configuration.Language;
 internal sealed class ConfigParser
 {
     /// <summary>Limit for nested maps, arrays and includes: real configurations stay below it, and the stack is finite.</summary>
-    private const int MaxDepth = 64;
+    public const int MaxDepth = 64;
 
     private readonly ConfigCursor _cursor;
     private readonly ConfigLexer _lexer;
@@ -33,7 +33,7 @@ internal sealed class ConfigParser
         _context = context;
         _source = source;
         _including = including;
-        _variables = new VariableScopes(context, resolving);
+        _variables = new VariableScopes(() => InnerContext, resolving);
     }
 
     /// <summary>Reads a file and everything it includes.</summary>
@@ -62,8 +62,16 @@ internal sealed class ConfigParser
             ? entry.Value
             : throw new ConfigSyntaxException("parse error: expected one value");
 
+    /// <summary>The context for a file or a variable that is read at the current place.</summary>
+    private ConfigReadContext InnerContext => _context with { Depth = _context.Depth + _depth + 1 };
+
     private ConfigMap ParseTop()
     {
+        if (_context.Depth > MaxDepth)
+        {
+            throw _cursor.Error($"blocks, lists, includes and variables are nested more than {MaxDepth} deep");
+        }
+
         var map = new ConfigMap();
         using var scope = _variables.Enter(map);
         while (true)
@@ -277,7 +285,7 @@ internal sealed class ConfigParser
 
         try
         {
-            var included = new ConfigParser(_context.ReadFile(file), file, _context, [.. _including, identity], []).ParseTop();
+            var included = new ConfigParser(_context.ReadFile(file), file, InnerContext, [.. _including, identity], []).ParseTop();
             foreach (var entry in included.Entries)
             {
                 map.Set(entry);
@@ -312,4 +320,8 @@ internal sealed class ConfigParser
 /// <param name="ReadVariable">The value of an environment variable; null where it is not set.</param>
 /// <param name="ReadFile">The text of a file; throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</param>
 /// <param name="IsSecret">Whether the value of a key must not appear in a message. The schema knows that, the language does not.</param>
-internal sealed record ConfigReadContext(Func<string, string?> ReadVariable, Func<string, string> ReadFile, Func<string, bool> IsSecret);
+internal sealed record ConfigReadContext(Func<string, string?> ReadVariable, Func<string, string> ReadFile, Func<string, bool> IsSecret)
+{
+    /// <summary>The blocks, lists, includes and variables around the text that is read.</summary>
+    public int Depth { get; init; }
+}

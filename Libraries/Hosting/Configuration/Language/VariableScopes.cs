@@ -4,7 +4,7 @@ namespace Bayou.Hosting.Configuration.Language;
 /// Resolves a <c>$reference</c>: from the nearest enclosing map that already has such a key, else from an environment variable. A variable may hold any text,
 /// such as a password; for an option that takes no text, it is parsed as a value of the language.
 /// </summary>
-internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<string> resolving)
+internal sealed class VariableScopes(Func<ConfigReadContext> findContext, IReadOnlyList<string> resolving)
 {
     private readonly Stack<ConfigMap> _scopes = new();
 
@@ -50,7 +50,7 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
     /// <summary>The trimmed text of an environment variable, following references to other variables; null if it is not set.</summary>
     private string? ReadEnvironment(ConfigScalar reference)
     {
-        var seen = resolving.ToList();
+        var (context, seen) = (findContext(), resolving.ToList());
         var name = reference.Text;
         while (true)
         {
@@ -74,7 +74,7 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
     {
         try
         {
-            var meaning = ConfigParser.ParseValue(text, "$" + name, context, [.. resolving, name]);
+            var meaning = ConfigParser.ParseValue(text, "$" + name, findContext(), [.. resolving, name]);
 
             // Quotes around the text are dropped, as nats-server does.
             return text is ['"' or '\'' or '(', ..] && meaning is ConfigString quoted ? new ConfigText(quoted.Text, quoted) : new ConfigText(text, meaning);

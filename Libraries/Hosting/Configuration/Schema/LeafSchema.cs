@@ -105,14 +105,19 @@ internal static class LeafSchema
     public static LeafCompression ReadCompression(ConfigEntry entry, SchemaReader reader)
     {
         var value = OptionValue.Typed(entry.Value);
-        if (value is ConfigMap block)
+        while (value is ConfigMap block)
         {
             foreach (var other in block.Entries.Where(static one => !IsMode(one) && !one.IsUsedAsVariable))
             {
                 reader.AddWithoutEffect(other, "there is one level of compression, used from a round trip of 10ms on");
             }
 
-            return block.Entries.LastOrDefault(IsMode) is { } mode ? ReadCompression(mode, reader) : LeafCompression.Auto;
+            if (block.Entries.LastOrDefault(IsMode) is not { } mode)
+            {
+                return LeafCompression.Auto;
+            }
+
+            (entry, value) = (mode, OptionValue.Typed(mode.Value));
         }
 
         switch (value is ConfigBoolean { IsTrue: var isOn } ? isOn ? "on" : "off" : (value as ConfigString)?.Text.ToLowerInvariant())
