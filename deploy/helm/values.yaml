@@ -11,7 +11,7 @@ config:
 container:
   image:
     repository: registry.example.com/bayou
-    tag: 0.4.0
+    tag: 0.5.0
   # No limit of CPU: a throttled server answers late, and loses its leaderships.
   resources:
     requests: { cpu: "1", memory: 1Gi }

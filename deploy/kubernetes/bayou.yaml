@@ -75,7 +75,7 @@ spec:
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: bayou } } }
       containers:
         - name: bayou
-          image: bayou:0.4.0
+          image: bayou:0.5.0
           args: [ "-c", "/etc/bayou/silo.conf" ]
           # No limit of CPU: a throttled server answers late, and loses its leaderships.
           resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 1Gi } }
@@ -121,7 +121,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1654, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: bayou
-          image: bayou:0.4.0
+          image: bayou:0.5.0
           args: [ "-c", "/etc/bayou/gateway.conf" ]
           resources: { requests: { cpu: 500m, memory: 512Mi }, limits: { memory: 512Mi } }
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] } }

@@ -1,5 +1,5 @@
 #:sdk Aspire.AppHost.Sdk@13.6.5
-#:package Bayou.Aspire@0.4.0
+#:package Bayou.Aspire@0.5.0
 #:property NoWarn=$(NoWarn);ASPIRECSHARPAPPS001;ASPIRE010
 
 // An Aspire application with a Bayou server and a program that uses it.

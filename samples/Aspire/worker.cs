@@ -1,4 +1,4 @@
-#:package Bayou.Client@0.4.0
+#:package Bayou.Client@0.5.0
 #:package NATS.Net@3.4.0
 
 using Bayou.Client;

@@ -81,6 +81,72 @@ public sealed class ReleasedStoreTests
         string TextOf(int order) => $$"""{"order":{{order}},"seed":{{seed}},"note":"{{string.Concat(Enumerable.Repeat("one coffee, ", 20 + (order % 9)))}}"}""";
     }
 
+    [Theory]
+    [InlineData("level4-stopped", 4)]
+    [InlineData("level4-killed", 6)]
+    public async Task Store_of_level_4_has_its_keys_letters_senders_quick_streams_and_outbox(string name, int seed)
+    {
+        using var directory = new TemporaryDirectory();
+        var folder = await UnpackAsync(name, directory);
+        await using var server = await ServerProcess.StartAsync(
+            new ServerLaunch { Directory = directory.Path, Flags = ["-c", Path.Combine(folder, "level4.conf")] });
+        await using var client = await NatsConnection.ConnectAsync(server.Port);
+
+        foreach (var (stream, mark) in ((string, string)[])[("QUICK", "q"), ("MEMORY", "m")])
+        {
+            Assert.Equal(Enumerable.Range(0, 100 * seed).Select(i => mark + i), (await ReadAsync(client, stream, 100 * seed)).Select(static one => one.Text));
+        }
+
+        Assert.Equal((seed, 1), (await CountAsync(client, "$FORWARD"), await CountAsync(client, "DEAD")));
+        var letter = (await ReadAsync(client, "DEAD", 1))[0];
+        Assert.Equal("stuck0", letter.Text);
+        Assert.Contains("Reason: terminated", letter.Headers, StringComparison.Ordinal);
+
+        // The older messages have the key of the dead letter, and wait for it.
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        for (var i = 1; i < seed; i++)
+        {
+            client.Publish("$JS.API.CONSUMER.MSG.NEXT.ORDERS.shop", "1"u8, inbox.Subject);
+            var order = await inbox.NextAsync();
+            Assert.Equal($"free{i}", order.Text);
+            Assert.Contains("Bayou-Sender: ", order.Headers, StringComparison.Ordinal);
+            await client.RequestAsync(order.ReplyTo, "+ACK"u8);
+        }
+
+        client.Publish("$JS.API.CONSUMER.MSG.NEXT.ORDERS.shop", """{"no_wait":true}"""u8, inbox.Subject);
+        Assert.StartsWith("NATS/1.0 404", (await inbox.NextAsync()).Headers, StringComparison.Ordinal);
+        Assert.Equal(seed, (await client.AskJetStreamAsync("STREAM.INFO.ORDERS", """{"subjects_filter":"orders.stuck"}"""))
+            .GetProperty("state").GetProperty("subjects").GetProperty("orders.stuck").GetInt32());
+    }
+
+    /// <summary>
+    /// KEPT, GONE and the consumer of JOBS were given subjects of 200,000 tokens. The released server ended with a stack overflow when GONE was deleted, and
+    /// again at each start.
+    /// </summary>
+    [Fact]
+    public async Task Store_with_subjects_of_many_tokens_opens_whole_and_they_can_be_deleted()
+    {
+        using var directory = new TemporaryDirectory();
+        await UnpackAsync("level4-deep", directory);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var client = await NatsConnection.ConnectAsync(server.Port);
+
+        var names = (await client.AskJetStreamAsync("STREAM.NAMES")).GetProperty("streams");
+        Assert.Equal(["JOBS", "KEPT"], names.EnumerateArray().Select(static name => name.GetString()));
+        await client.AskJetStreamAsync("STREAM.UPDATE.KEPT", (await client.AskJetStreamAsync("STREAM.INFO.KEPT")).GetProperty("config").GetRawText());
+        await client.RequestAsync("kept", "after"u8);
+        Assert.Equal(["before", "after"], (await ReadAsync(client, "KEPT", 2)).Select(static message => message.Text));
+
+        await client.RequestAsync("jobs.new", "after"u8);
+        await client.AskJetStreamAsync("CONSUMER.DELETE.JOBS.deep");
+        await client.AskJetStreamAsync("STREAM.DELETE.KEPT");
+        Assert.Equal(2, await CountAsync(client, "JOBS"));
+        Assert.Equal(0, await server.StopAsync());
+    }
+
+    private static async Task<int> CountAsync(NatsConnection client, string stream) =>
+        (await client.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("state").GetProperty("messages").GetInt32();
+
     /// <summary>Waits for the first messages of a stream.</summary>
     private static async Task<List<NatsMessage>> ReadAsync(NatsConnection client, string stream, int count, string filter = ">")
     {

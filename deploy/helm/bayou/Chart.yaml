@@ -1,5 +1,5 @@
 apiVersion: v2
 name: bayou
 description: Gateways, a Service for the dashboard, and monitoring for Bayou's servers, which the official chart of NATS runs.
-version: 0.4.0
-appVersion: 0.4.0
+version: 0.5.0
+appVersion: 0.5.0

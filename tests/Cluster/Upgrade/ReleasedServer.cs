@@ -9,6 +9,7 @@ public static class ReleasedServer
     public const string First = "92f1e50";
     public const string Second = "ea8adc9";
     public const string Third = "6c03ba55";
+    public const string Fourth = "706cf279";
 
     private static readonly TimeSpan BuildBudget = TimeSpan.FromMinutes(10);
 

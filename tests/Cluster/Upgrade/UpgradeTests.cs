@@ -23,11 +23,12 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static readonly TimeSpan TwoMarks = TimeSpan.FromSeconds(135);
 
     [Fact]
-    public Task Servers_of_the_last_release_take_this_build_one_by_one_and_go_back() => RollAsync(ReleasedServer.Third, hasLockedPorts: true);
+    public Task Servers_of_the_last_release_take_this_build_one_by_one_and_go_back() => RollAsync(ReleasedServer.Fourth, hasLockedPorts: true);
 
     [Theory]
     [InlineData(ReleasedServer.First, false)]
     [InlineData(ReleasedServer.Second, true)]
+    [InlineData(ReleasedServer.Third, true)]
     [Trait("Stage", "long")]
     public Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release, bool hasLockedPorts) =>
         RollAsync(release, hasLockedPorts);
@@ -75,6 +76,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     [Theory]
     [InlineData(ReleasedServer.Second)]
     [InlineData(ReleasedServer.Third)]
+    [InlineData(ReleasedServer.Fourth)]
     [Trait("Stage", "long")]
     public async Task JetStream_answers_at_servers_of_both_builds(string release)
     {
