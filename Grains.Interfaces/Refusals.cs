@@ -13,6 +13,7 @@ public static class Refusals
     public const string DiskNearlyFull = "no space left for messages on the server's disk";
     public const string ChannelEnded = "stan: channel is being deleted";
     public const string Mirror = "channel is a copy of another server's and takes no messages before the mirror is finished";
+    public const string Restoring = "stream is being restored";
     public const string NoDelays = "delayed messages need a channel that is a stream with allow_msg_schedules and retention by limits";
     public const string Stopped = "stream has stopped after a fault of the server";
     public const string TooManyChannels = "too many channels";
@@ -38,6 +39,7 @@ public static class Refusals
         DiskNearlyFull => PublishRefusal.DiskNearlyFull,
         ChannelEnded => PublishRefusal.ChannelEnded,
         Mirror => PublishRefusal.Mirror,
+        Restoring => PublishRefusal.Restoring,
         TooManyChannels => PublishRefusal.TooManyChannels,
         _ => PublishRefusal.Other,
     });

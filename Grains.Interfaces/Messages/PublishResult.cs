@@ -116,6 +116,9 @@ public enum PublishRefusal
 
     /// <summary>The message comes from a stream that is no source of this one any more.</summary>
     SourceRemoved,
+
+    /// <summary>A backup is being restored into the stream.</summary>
+    Restoring,
 }
 
 /// <summary>Whether a batch that was not stored may be sent again, under the same number.</summary>

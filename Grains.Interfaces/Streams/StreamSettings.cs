@@ -110,8 +110,33 @@ public sealed record StreamSettings
     /// <summary>The generation at which a move was last cancelled by force; 0 for never. The other home may have gone on with the stream.</summary>
     [Id(35)] public int Fork { get; init; }
 
-    /// <summary>Whether clients get the stream in this cluster.</summary>
-    public bool IsServed => !IsArriving && MovedTo.Length == 0;
+    /// <summary>The stream's move from or to another cluster; null for none. Meanwhile the settings change only by updates that name their version.</summary>
+    [Id(40)] public StreamMove? Move { get; init; }
+
+    /// <summary>The phase that the stored fields stand for. All other code asks this, or <see cref="Allows"/>, and not the fields.</summary>
+    public StreamPhase Phase => this switch
+    {
+        { MovedTo.Length: > 0 } => StreamPhase.Left,
+        { IsArriving: true } => StreamPhase.Arriving,
+        { Mirror.IsOnOldServer: true } => StreamPhase.Migrating,
+        { Move.Stage: MoveStage.Copying } => StreamPhase.Leaving,
+        { Move: not null } => StreamPhase.Held,
+
+        // A stream that a client creates without subjects and origins gets its name as its subject.
+        { Subjects: [], Mirror: null, Sources: [], IsPromoted: false } => StreamPhase.Restoring,
+        _ => StreamPhase.Open,
+    };
+
+    public bool IsServed => Allows(StreamUse.Find);
+
+    public bool IsBeingRestored => Phase == StreamPhase.Restoring;
+
+    public bool IsMovingIn => Phase is StreamPhase.Migrating or StreamPhase.Arriving;
+
+    public bool IsHeld => Phase is StreamPhase.Held or StreamPhase.Left;
+
+    /// <summary>Whether the stream's phase allows a use.</summary>
+    public bool Allows(StreamUse use) => Phase.Allows(use);
 
     /// <summary>Whether the owner asked for memory storage, which decides the limit that the messages count against. Only the configuration says it.</summary>
     public bool IsInMemory() => Says("storage"u8, "\"memory\""u8);
@@ -119,10 +144,7 @@ public sealed record StreamSettings
     /// <summary>Whether the owner prefers a quick acknowledgement to one that waits for the disk.</summary>
     public bool AsksForSpeed() => IsInMemory() || Says("persist_mode"u8, "\"async\""u8);
 
-    /// <summary>Whether a backup is being restored into the stream, which gets its subjects and sources only at the end.</summary>
-    public bool IsBeingRestored => this is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
-
-    /// <summary>The settings of this stream while its messages are restored.</summary>
+    /// <summary>The settings of this stream while it is <see cref="StreamPhase.Restoring"/>: it gets its subjects and origins only at the end.</summary>
     public StreamSettings ForRestore() => new()
     {
         Name = Name,
@@ -137,18 +159,9 @@ public sealed record StreamSettings
     };
 
     /// <summary>
-    /// Whether the stream follows its namesake on the server that this one is to replace, or in the cluster that it leaves. Until that is finished only
-    /// <see cref="Config"/> has its subjects, limits and origins, so that it holds just what the other one holds.
+    /// The settings of this stream while it is <see cref="StreamPhase.Migrating"/> or <see cref="StreamPhase.Arriving"/>. Only <see cref="Config"/> has its
+    /// subjects, limits and origins, so that it holds just what the other one holds.
     /// </summary>
-    public bool IsMovingIn => Mirror is { IsOnOldServer: true };
-
-    /// <summary>The stream's move from or to another cluster; null for none. Meanwhile the settings change only by updates that name their version.</summary>
-    [Id(40)] public StreamMove? Move { get; init; }
-
-    /// <summary>Whether the stream is being handed over to another cluster, so that its clients have to wait.</summary>
-    public bool IsHeld => Move is { Stage: not MoveStage.Copying };
-
-    /// <summary>The settings of this stream while it is moving in.</summary>
     public StreamSettings ForMove() => new()
     {
         Name = Name,

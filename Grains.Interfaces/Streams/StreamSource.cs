@@ -25,7 +25,7 @@ public sealed record StreamSource
     /// <summary>The way to a stream of another account or domain; null for none.</summary>
     [Id(5)] public ExternalOrigin? External { get; init; }
 
-    /// <summary>Whether the origin is on the server that this one is to replace: see <see cref="StreamSettings.IsMovingIn"/>.</summary>
+    /// <summary>Whether the origin is on the server that this one is to replace: see <see cref="StreamPhase.Migrating"/>.</summary>
     [Id(6)] public bool IsOnOldServer { get; init; }
 
     /// <summary>Whether the origin is a stream of the same cluster and account.</summary>

@@ -81,6 +81,11 @@ public sealed partial class BucketAdministration(
                 return new AdminResult { Outcome = AdminOutcome.NotFound, Message = $"There is no bucket {bucket}." };
             }
 
+            if (!stream.Allows(StreamUse.Change))
+            {
+                return BucketAnswers.Refused($"Bucket {bucket} is {stream.Phase.Describe()}.");
+            }
+
             if (stream.Mirror is { } original)
             {
                 return BucketAnswers.Refused($"Bucket {bucket} is a copy of stream {original.Name}, and is changed there.");

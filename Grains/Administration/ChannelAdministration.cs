@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Monitoring;
@@ -77,6 +78,11 @@ public sealed partial class ChannelAdministration(
             return await NotFoundAsync(channel);
         }
 
+        if (RefuseChange(channel) is { } refusal)
+        {
+            return refusal;
+        }
+
         // No message is below 0, so this purge only reports the channel's range.
         var now = await CallAsync(channel, grain => grain.PurgeAsync(group.Value, before: 0));
         if (now.Outcome == ChannelChangeOutcome.Gone)
@@ -133,6 +139,11 @@ public sealed partial class ChannelAdministration(
         if (await host.Metadata.FindChannelAsync(channel) is not { } group)
         {
             return await NotFoundAsync(channel);
+        }
+
+        if (RefuseChange(channel) is { } refusal)
+        {
+            return refusal;
         }
 
         var change = await CallAsync(channel, grain => grain.DeleteMessageAsync(group.Value, sequence, dryRun));
@@ -237,6 +248,11 @@ public sealed partial class ChannelAdministration(
 
         return first;
     }
+
+    private AdminResult? RefuseChange(string channel) =>
+        host.Registry.PlacementOf(new ChannelName(channel))?.Stream is { } stream && !stream.Allows(StreamUse.Change)
+            ? new AdminResult { Outcome = AdminOutcome.Refused, Message = $"Stream {stream.Name} is {stream.Phase.Describe()}." }
+            : null;
 
     private async Task<AdminResult> NotFoundAsync(string channel) =>
         ChannelAnswers.NotFound(channel, await host.Metadata.QueryAsync(machine => machine.Channels.Select(known => known.Key).ToList()));

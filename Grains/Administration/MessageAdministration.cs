@@ -43,16 +43,30 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
     public async Task<string?> FindChannelAsync(string stream) =>
         (await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(stream)))?.Channel;
 
-    public async Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped) =>
-        await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).ReadAsync(new MessageQuery(sequence))) is not { Sequence: > 0 } letter
-            || await FindChannelAsync(stream) is not { } origin
-            ? "it or its stream is gone"
-            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(origin).SettleLetterAsync(consumer, letter, isDropped)) switch
+    public async Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped)
+    {
+        if (await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).ReadAsync(new MessageQuery(sequence))) is not { Sequence: > 0 } letter
+            || await FindChannelAsync(stream) is not { } origin)
+        {
+            return "it or its stream is gone";
+        }
+
+        // The letter is deleted afterwards, so both streams must be complete: a restore that fails would take the message with it.
+        foreach (var affected in (string[])[origin, channel])
+        {
+            if (host.Registry.PlacementOf(new ChannelName(affected))?.Stream is { } settings && !settings.Allows(StreamUse.Change))
             {
-                { Outcome: ConsumerOutcome.Done } => null,
-                { Outcome: ConsumerOutcome.Unavailable } refused => refused.Reason,
-                _ => "its consumer is gone",
-            };
+                return $"stream {settings.Name} is {settings.Phase.Describe()}";
+            }
+        }
+
+        return await LeaderCalls.RetryAsync(time, () => grains.GetStream(origin).SettleLetterAsync(consumer, letter, isDropped)) switch
+        {
+            { Outcome: ConsumerOutcome.Done } => null,
+            { Outcome: ConsumerOutcome.Unavailable } refused => refused.Reason,
+            _ => "its consumer is gone",
+        };
+    }
 
     /// <summary>The beginning of a payload, without cutting a UTF-8 character in two.</summary>
     internal static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> payload, int maxBytes)

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
@@ -124,7 +125,7 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
         Stream = StreamName,
         Group = Placement.Group.Value,
         Creation = Creation?.ToByteString() ?? ByteString.Empty,
-        IsUnfinished = Placement.Stream is { IsBeingRestored: true } or { IsServed: false },
+        IsUnfinished = Placement.Stream?.Allows(StreamUse.BackUp) == false,
         KeepsIds = Placement.Stream is { DuplicateWindow.Ticks: > 0 },
     };
 }

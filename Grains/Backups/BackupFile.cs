@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Google.Protobuf;
@@ -65,7 +66,7 @@ public static class BackupFile
             Name = creation.Name,
             Stream = creation.Stream.Name,
             Creation = ByteString.CopyFrom(body),
-            IsUnfinished = StreamCodec.ToSettings(creation.Stream, creation.Name, replicas: 1).IsBeingRestored,
+            IsUnfinished = StreamCodec.ToSettings(creation.Stream, creation.Name, replicas: 1).Phase == StreamPhase.Restoring,
         };
     }
 

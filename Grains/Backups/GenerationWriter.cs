@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Security.Cryptography;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Google.Protobuf;
@@ -59,7 +60,7 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
     /// <summary>Whether a stream is the hidden copy of a move. The other cluster has it whole.</summary>
     private static bool IsMoving(SavedChannel channel) =>
-        !StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).IsServed;
+        !StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).Allows(StreamUse.Find);
 
     private async Task WriteAsync(SavedChannel channel, ReadOnlyMemory<byte> captured, SavedChannel? former)
     {

@@ -54,14 +54,11 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <inheritdoc cref="Replica.IsStopped"/>
     internal bool IsStopped => _replica.IsStopped;
 
-    /// <inheritdoc cref="StreamSettings.IsBeingRestored"/>
-    internal bool IsBeingRestored => _stream is { IsBeingRestored: true };
-
     /// <summary>Whether the log holds the stream still. Any thread.</summary>
     internal bool IsHeld => _machine.Hold != 0;
 
     /// <summary>Whether the stream serves no client, because it is held or has yet to arrive. Any thread.</summary>
-    internal bool IsStill => IsHeld || _stream is { IsArriving: true };
+    internal bool IsStill => IsHeld || _stream is { Phase: StreamPhase.Arriving };
 
     /// <summary>As the leader of a stream that moves away: the last report of the new home. Any thread.</summary>
     internal MoveProgress? MoveProgress { get; set; }

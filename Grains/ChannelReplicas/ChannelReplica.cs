@@ -174,7 +174,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
             MaxAge = stream.MaxAge,
             MaxSubscriptions = stream.MaxConsumers,
         };
-        var (isNew, hasArrived) = (_stream is null, _stream is { IsArriving: true } && !stream.IsArriving);
+        var (isNew, hasArrived) = (_stream is null, _stream is { Phase: StreamPhase.Arriving } && stream.Phase != StreamPhase.Arriving);
         _stream = stream;
         _asksForSpeed = stream.AsksForSpeed();
         if (isNew)

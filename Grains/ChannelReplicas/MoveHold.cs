@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Replication;
 using Google.Protobuf;
 
@@ -11,7 +12,7 @@ namespace Bayou.Grains.ChannelReplicas;
 internal sealed class MoveHold(ChannelReplica channel)
 {
     /// <summary>As the leader: whether limits and timers have to wait, so that the stream comes to rest and stays there.</summary>
-    public bool IsResting => channel.Tail is { Hold: not 0 } || channel.Stream is { IsHeld: true };
+    public bool IsResting => channel.Tail is { Hold: not 0 } || channel.Stream?.Allows(StreamUse.Expire) == false;
 
     /// <summary>The next sequence; null while messages are on their way into the log, or this silo does not lead. Any thread.</summary>
     public Task<ulong?> FindRestAsync() => channel.Replica.QueryAsync(() => channel.Tail is { IsSettled: true } tail ? tail.NextSequence : (ulong?)null);
@@ -25,14 +26,13 @@ internal sealed class MoveHold(ChannelReplica channel)
         return proposal.Applied;
     }
 
-    /// <summary>As the leader: refuses what would change the messages of a still stream. The gap after a power cut changes none.</summary>
+    /// <summary>As the leader: refuses changes to the messages of a stream that is held or being filled. The gap after a power cut changes none.</summary>
     public bool RefusesWhileStill(Proposal proposal)
     {
         var isHeld = channel.Tail is { Hold: not 0 };
         var refuses = proposal switch
         {
-            // A stream that has just arrived judges publishes only once it has its own settings and has ceased to be a copy.
-            PublishProposal => isHeld || channel.Stream is { IsArriving: true } || (channel.Mirroring.IsStillMirror && channel.Stream!.Generation > 0),
+            PublishProposal => isHeld || MayOpenSoon(),
             RemovalProposal => isHeld && !channel.Gaps.AwaitsGap,
             PurgeProposal or MirrorProposal => isHeld,
             _ => false,
@@ -48,11 +48,25 @@ internal sealed class MoveHold(ChannelReplica channel)
     /// <summary>As the leader: ends a hold that later settings no longer ask for.</summary>
     public void ReleaseIfDue()
     {
-        if (channel.Tail is { Hold: not 0 and var hold } && channel.Stream is { IsHeld: false } stream && stream.Version > hold)
+        if (channel.Tail is { Hold: not 0 and var hold }
+            && channel.Stream is { Phase: not (StreamPhase.Held or StreamPhase.Left) } stream && stream.Version > hold)
         {
             channel.Replica.Post(new HoldProposal(channel, hold, isRelease: true));
         }
     }
+
+    /// <summary>Whether a publish has to be sent again, because the stream is being filled and may take it in a moment.</summary>
+    private bool MayOpenSoon() => channel.Stream switch
+    {
+        null => false,
+        { Phase: StreamPhase.Arriving } => true,
+
+        // While the log says that it is a copy, publishes are refused for good. Before and after, only the phase keeps them out, and it may be out of date.
+        var stream when stream.Allows(StreamUse.Load) => channel.Tail is not { IsMirror: true },
+
+        // A stream that has just arrived has its own settings a moment before its log ceases to be a copy.
+        var stream => stream.Generation > 0 && channel.Mirroring.IsStillMirror,
+    };
 
     /// <summary>Begins or ends a hold. The leader's tail follows at once, so that no batch gets behind the entry.</summary>
     private sealed class HoldProposal(ChannelReplica channel, ulong hold, bool isRelease) : Proposal(channel.Replica)

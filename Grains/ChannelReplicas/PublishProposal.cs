@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Replication;
@@ -94,11 +95,11 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         _attached?.Fail(reason);
     }
 
-    private static string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
+    private string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
     {
         ReplicaUnavailability.DiskNearlyFull => Refusals.DiskNearlyFull,
         ReplicaUnavailability.Ended => Refusals.ChannelEnded,
-        ReplicaUnavailability.Mirror => Refusals.Mirror,
+        ReplicaUnavailability.Mirror => channel.Stream?.Phase == StreamPhase.Restoring ? Refusals.Restoring : Refusals.Mirror,
         ReplicaUnavailability.AccountFull => Refusals.AccountFull,
         ReplicaUnavailability.NoDelays => Refusals.NoDelays,
         ReplicaUnavailability.Stopped => Refusals.Stopped,

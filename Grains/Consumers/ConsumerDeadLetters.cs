@@ -89,6 +89,11 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     /// <summary>Stores a letter whose original is gone at the end of the channel, for its consumer alone. Returns why that failed.</summary>
     public async Task<string?> ResendAsync(ConsumerSettings consumer, StoredMessage letter)
     {
+        if (channel.Stream?.Allows(StreamUse.Store) == false)
+        {
+            return $"its stream is {channel.Stream.Phase.Describe()}";
+        }
+
         var subject = letter.EncodeSubject();
         if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
             || (stream.Retention == StreamRetention.Limits && await HasNewerAsync(subject)))
@@ -118,7 +123,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     private static string? FindObstacle(StreamSettings? target) => target switch
     {
         null => "there is no such stream",
-        { IsHeld: true } => "it is being handed over to another cluster",
+        _ when !target.Allows(StreamUse.Store) => $"it is {target.Phase.Describe()}",
         { Mirror: not null } => "it is a mirror",
         { IsCounter: true } => "it holds counters",
         { Retention: StreamRetention.Interest } => "it has interest retention, and would drop what no consumer wants",

@@ -45,8 +45,7 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => ReadStreamAsync(async (channel, _) =>
     {
-        // Half a backup would look like an earlier state of the stream.
-        if (channel.IsBeingRestored)
+        if (channel.Stream?.Allows(StreamUse.Read) == false)
         {
             return null;
         }

@@ -88,9 +88,10 @@ public sealed partial class LiveStreamMigrationFinish(
         await accounts.ListAsync();
         var here = remote is null
             ? []
-            : (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).Where(static stream => !stream.IsArriving)
+            : (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).Where(static stream => stream.Phase != StreamPhase.Arriving)
                 .ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
-        var names = accounts.Names.Union(here.Values.Where(static stream => stream.IsMovingIn).Select(static stream => stream.Name), StringComparer.Ordinal);
+        var names = accounts.Names.Union(
+            here.Values.Where(static stream => stream.Phase == StreamPhase.Migrating).Select(static stream => stream.Name), StringComparer.Ordinal);
         return await ForEachAsync(names.Order(StringComparer.Ordinal), async name =>
         {
             var pair = new StreamPair(name, here.GetValueOrDefault(name), accounts.Find(name)) { Problem = accounts.FindProblem(name) };

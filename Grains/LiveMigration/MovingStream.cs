@@ -111,11 +111,12 @@ internal sealed class MovingStream(ChannelReplica channel, TimeProvider time)
     }
 
     /// <summary>Asks at the moment of the proposal whether the stream is still moving in: a finished one has messages of its own.</summary>
-    private Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove) => channel.RemoveAsync(stream => stream.Settings.IsMovingIn ? remove(stream) : 0);
+    private Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove) =>
+        channel.RemoveAsync(stream => stream.Settings.Allows(StreamUse.Load) ? remove(stream) : 0);
 
     private static void RequireMoving(StreamSettings? stream)
     {
-        if (stream is not { IsMovingIn: true })
+        if (stream?.Allows(StreamUse.Load) != true)
         {
             throw new OperationCanceledException("The stream is finished.");
         }

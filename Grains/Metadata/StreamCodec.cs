@@ -19,6 +19,7 @@ internal static partial class StreamCodec
     [MapProperty(nameof(StreamSettings.Republish), nameof(StreamRecord.RepublishesHeadersOnly), Use = nameof(HasHeadersOnly))]
     [MapperIgnoreSource(nameof(StreamSettings.Replicas))]
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
+    [MapperIgnoreSource(nameof(StreamSettings.Phase))]
     [MapperIgnoreSource(nameof(StreamSettings.IsBeingRestored))]
     [MapperIgnoreSource(nameof(StreamSettings.IsMovingIn))]
     [MapperIgnoreSource(nameof(StreamSettings.IsHeld))]

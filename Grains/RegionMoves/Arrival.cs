@@ -53,7 +53,7 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         {
             // The old home also forgets a move that is complete, but only after this cluster's metadata have opened the stream.
             await host.Metadata.PassBarrierAsync();
-            if (await host.Metadata.QueryAsync(machine => machine.Find(channel.Group)?.Stream?.IsArriving) == true)
+            if (await host.Metadata.QueryAsync(machine => machine.Find(channel.Group)?.Stream?.Phase) == StreamPhase.Arriving)
             {
                 await ChannelDeletion.DeleteAsync(host, grains, channel.Name, channel.Group);
             }

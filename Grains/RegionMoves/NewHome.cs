@@ -31,14 +31,15 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
             : throw new IOException("the offer names two streams");
         switch (await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(name)))
         {
-            case { IsArriving: true } copy when copy.Move?.Id == request.Move:
+            case { Phase: StreamPhase.Arriving } copy when copy.Move?.Id == request.Move:
                 var stats = await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(new StreamQuestion()));
                 return new MoveAnswer { Copied = stats?.LastSequence ?? 0, Problem = stats?.Origins.FirstOrDefault()?.Trouble ?? string.Empty };
-            case { IsArriving: false } open when offer.Kind == OfferKind.Given && open.Created == offered.Created && open.Generation >= offered.Generation:
+            case { Phase: not StreamPhase.Arriving } open
+                when offer.Kind == OfferKind.Given && open.Created == offered.Created && open.Generation >= offered.Generation:
                 return new MoveAnswer { IsOpen = true };
             case var _ when offer.Kind == OfferKind.Given:
                 throw new IOException("the new home has neither the copy nor the stream; the data stay here until the move is cancelled by force");
-            case { IsServed: true }:
+            case { } other when other.Allows(StreamUse.Find):
                 throw new IOException("the new home has a stream of this name");
             case not null when offer.Kind == OfferKind.Copy:
                 throw new IOException("the new home has yet to delete what an earlier move has left");

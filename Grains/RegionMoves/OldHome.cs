@@ -38,7 +38,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
             return new StreamChange(StreamOutcome.NotFound);
         }
 
-        if (stream.Move is not null || stream.Version != version)
+        if (!stream.Allows(StreamUse.MoveAway) || stream.Version != version)
         {
             return new StreamChange(StreamOutcome.Changed, stream);
         }
@@ -54,7 +54,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
     {
         for (var tries = 0; ; tries++)
         {
-            if (await FindAsync(name) is not { Move: { } move, IsServed: true } stream)
+            if (await FindAsync(name) is not { Phase: StreamPhase.Leaving or StreamPhase.Held, Move: { } move } stream)
             {
                 return new StreamChange(StreamOutcome.NoMove);
             }
@@ -83,7 +83,8 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
     /// <exception cref="IOException">The request cannot be served now.</exception>
     public async Task<MoveAnswer> AnswerAsync(string cluster, MoveRequest request)
     {
-        if (await FindAsync(request.Stream) is not { IsArriving: false, Move: { } move } stream || (move.Id, move.Cluster) != (request.Move, cluster))
+        if (await FindAsync(request.Stream) is not { Phase: not StreamPhase.Arriving, Move: { } move } stream
+            || (move.Id, move.Cluster) != (request.Move, cluster))
         {
             // A cluster that has lost its data knows no move either, and then the copy may be all that is left.
             return request.Move.StartsWith(IdPrefix, StringComparison.Ordinal)
@@ -108,7 +109,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                     ? new MoveAnswer()
                     : throw new IOException("the handover took too long, and the stream is open again at its old home"),
             MoveRequest.StepOneofCase.Opened when move.Stage == MoveStage.Given =>
-                new MoveAnswer { IsOpen = !stream.IsServed || await LeaveAsync(stream) },
+                new MoveAnswer { IsOpen = stream.Phase == StreamPhase.Left || await LeaveAsync(stream) },
             _ => throw new IOException("the old home does not know this step of a move"),
         };
     }
@@ -192,7 +193,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
         if (stream.Move is { Stage: MoveStage.Copying } copying)
         {
             await TryChangeAsync(stream with { Move = copying with { Stage = MoveStage.Held, HoldCount = copying.HoldCount + 1 } });
-            stream = await FindAsync(stream.Name) is { IsHeld: true } held && held.Move!.Id == copying.Id
+            stream = await FindAsync(stream.Name) is { Phase: StreamPhase.Held } held && held.Move!.Id == copying.Id
                 ? held
                 : throw new IOException("the move has changed at the old home");
         }

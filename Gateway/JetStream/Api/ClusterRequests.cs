@@ -139,7 +139,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     /// <summary>Asks the metadata, since an account that does not exist must not be made for the question.</summary>
     private async Task<StreamSettings?> FindAsync(string account, string name) =>
-        ChannelKey.IsName(name) && await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is { IsServed: true } stream
+        ChannelKey.IsName(name) && await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is { } stream && stream.Allows(StreamUse.Find)
             ? AccountStreams.Shown(stream)
             : null;
 

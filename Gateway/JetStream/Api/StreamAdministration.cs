@@ -6,6 +6,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Api;
@@ -63,8 +64,8 @@ internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog 
                 Subjects = entry.Subjects,
                 MovingTo = catalog.Find(entry.Key) switch
                 {
-                    { IsArriving: true } => cluster.Name,
-                    { IsServed: true, Move: { } move } => move.Cluster,
+                    { Phase: StreamPhase.Arriving } => cluster.Name,
+                    { Phase: StreamPhase.Leaving or StreamPhase.Held, Move: { } move } => move.Cluster,
                     _ => null,
                 },
                 Conflict = conflicts[(entry.Key, entry.Home)].FirstOrDefault()?.ToString(),

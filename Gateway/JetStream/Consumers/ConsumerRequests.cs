@@ -57,6 +57,8 @@ internal sealed class ConsumerRequests(
         var grain = () => grains.GetStream(stream.Channel);
         switch (subject.Operation)
         {
+            case not (ApiOperation.ConsumerNames or ApiOperation.ConsumerList or ApiOperation.ConsumerInfo) when !stream.Allows(StreamUse.Read):
+                return ApiErrors.StreamNotOpen(stream.Phase);
             case ApiOperation.ConsumerNames or ApiOperation.ConsumerList:
                 return await ListAsync(subject.Operation, stream, body);
             case ApiOperation.ConsumerInfo:
@@ -153,13 +155,16 @@ internal sealed class ConsumerRequests(
     private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
         TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
 
+    /// <summary>A stream that is being filled gets its lasting consumers from its origin. One that is made meanwhile would do their work twice.</summary>
+    private static StreamUse UseOf(ConsumerConfig config) =>
+        config is { DurableName: null, AckPolicy: AckPolicy.None, Direct: false } ? StreamUse.Read : StreamUse.Change;
+
     private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body) =>
         ConsumerCreateRequest.Read(subject, body.Span, out var request)
         ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
         ?? await OnStreamAsync(subject.Stream, stream => request.Config switch
         {
-            // The consumers of the old server are yet to come, and nothing may be done twice meanwhile.
-            not { DurableName: null, AckPolicy: AckPolicy.None, Direct: false } when stream.IsMovingIn => Task.FromResult<object>(ApiErrors.StreamMovingIn),
+            var config when !stream.Allows(UseOf(config)) => Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
             { Direct: true, Sourcing: true, Name: { } name } => PutSourcingAsync(request, name, stream),
             _ => PutAsync(request, stream),
         });

@@ -32,7 +32,7 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
 
         var (config, problem) = await SettleAsync(old.Config);
         var known = await streams.Account.FindAsync(old.Name);
-        if (problem is not null || dryRun || known is { IsMovingIn: false })
+        if (problem is not null || dryRun || known is { Phase: not StreamPhase.Migrating })
         {
             return problem;
         }

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -27,7 +28,6 @@ internal static class ApiErrors
     public static readonly ApiError MirrorWithSources = new(400, 10031, "stream mirrors can not also contain other sources");
     public static readonly ApiError MirrorWithSubjects = new(400, 10034, "stream mirrors can not contain subjects");
     public static readonly ApiError ClusterUnSupportFeature = new(503, 10036, "not currently supported in clustered mode");
-    public static readonly ApiError StreamMovingIn = new(503, 10008, "stream is a copy of another server's until the mirror is finished");
     public static readonly ApiError StreamMirrorNotUpdatable = new(400, 10055, "stream mirror configuration can not be updated");
     public static readonly ApiError SourceDuplicateDetected = new(400, 10140, "duplicate source configuration detected");
     public static readonly ApiError MirrorMaxMessageSizeTooBig = new(400, 10030, "stream mirror must have max message size >= source");
@@ -204,6 +204,14 @@ internal static class ApiErrors
 
     public static ApiError HomeNotAvail(string cluster) =>
         ClusterNotAvail with { Description = $"{ClusterNotAvail.Description}: cluster {cluster} is out of reach" };
+
+    /// <summary>The refusal of a request that the stream's phase does not allow.</summary>
+    public static ApiError StreamNotOpen(StreamPhase phase) => ClusterNotAvail with
+    {
+        Description = phase == StreamPhase.Migrating
+            ? "stream is a copy of another server's until the mirror is finished"
+            : $"stream is {phase.Describe()}",
+    };
 
     public static ApiError StreamHeld(string cluster) =>
         ClusterNotAvail with { Description = $"{ClusterNotAvail.Description}: the stream is being handed over to cluster {cluster}" };

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -47,6 +48,7 @@ internal sealed class PubAck(string stream, string? domain)
         PublishRefusal.RollupNotAllowed => ApiErrors.StreamRollupFailed("rollup not permitted"),
         PublishRefusal.Sealed => ApiErrors.StreamSealed,
         PublishRefusal.LeadershipLost => ApiErrors.ClusterNotAvail,
+        PublishRefusal.Restoring => ApiErrors.StreamNotOpen(StreamPhase.Restoring),
         PublishRefusal.AccountFull => ApiErrors.AccountResourcesExceeded,
         PublishRefusal.ChannelEnded => ApiErrors.StreamStoreFailed("stream is being deleted"),
         PublishRefusal.CounterBroken => ApiErrors.MessageCounterBroken,

@@ -25,16 +25,16 @@ internal sealed partial class StreamPublisher : IHeldReceiver
     /// <summary>Begins or ends a hold as the stream's settings say; null for a stream that is gone. On the catalog's loop.</summary>
     public void FollowMove(StreamSettings? settings)
     {
-        if (_held is { } held && (settings is not { IsHeld: true, IsServed: true } || settings.Move!.Id != _moveId))
+        if (_held is { } held && (settings is not { Phase: StreamPhase.Held } || settings.Move!.Id != _moveId))
         {
-            // A stream that has gone while it was held may have left, and its new home answers in any case.
-            var (hasLeft, refusals) = (settings is not { IsServed: true }, _server.RefusalCount);
+            // If the stream has vanished during a handover, assume that it has moved: the new home answers either way.
+            var (hasLeft, refusals) = (settings?.Allows(StreamUse.Find) != true, _server.RefusalCount);
             var waiting = held.End(hasLeft);
             _ = CompleteAsync(waiting, hasLeft ? Task.CompletedTask : _server.WhenPublishesCompletedAsync(), refusals);
             _held = hasLeft ? held : null;
         }
 
-        if (settings is { IsHeld: true, IsServed: true } && _held is null && Handover is var (quota, _))
+        if (settings is { Phase: StreamPhase.Held } && _held is null && Handover is var (quota, _))
         {
             (_held, _moveId) = (new HandoverQueue(settings.Move!.Cluster, quota), settings.Move.Id);
         }

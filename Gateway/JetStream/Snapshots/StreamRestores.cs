@@ -176,7 +176,7 @@ internal sealed partial class StreamRestores(
         config = config with { Sealed = request.Config.Sealed };
         error ??= await streams.CheckHomeAsync(config) ?? await streams.FindAsync(name) switch
         {
-            { IsBeingRestored: true, IsCapturing: true } =>
+            { Phase: StreamPhase.Restoring } =>
                 ApiErrors.StreamRestore("an earlier restore of this stream is not finished; if it was cut off, delete the stream"),
             not null => ApiErrors.StreamNameExistRestoreFailed,
             _ => _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources : null,

@@ -68,14 +68,18 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         ChannelKey.Parse(stream.Name) is { Account: not ChannelKey.Global } key ? stream with { Name = key.Name } : stream;
 
     /// <summary>Finds a stream of this cluster, which may be a NATS Streaming channel, by name; null if there is none.</summary>
-    public async ValueTask<StreamSettings?> FindAsync(string name) => FindInCatalog(name)
-        ?? (ChannelKey.IsName(name) && FindHome(name) is null && await AskAsync(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null);
+    public async ValueTask<StreamSettings?> FindAsync(string name) => FindInCatalog(name) switch
+    {
+        // The restore may have ended at another gateway a moment ago, and its client must not be refused here.
+        { Phase: StreamPhase.Restoring } => await AskAsync(name),
+        { } known => known,
+        _ => FindHome(name) is null ? await AskAsync(name) : null,
+    };
 
     /// <summary>The same, but it also asks for a name that another cluster has.</summary>
-    public async ValueTask<StreamSettings?> FindHereAsync(string name) =>
-        FindInCatalog(name) ?? (ChannelKey.IsName(name) && await AskAsync(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null);
+    public async ValueTask<StreamSettings?> FindHereAsync(string name) => FindInCatalog(name) ?? await AskAsync(name);
 
-    /// <summary>Looks whether the view of a channel has the name of another cluster's stream. Until the next look, it then hides that stream.</summary>
+    /// <summary>Checks whether a local NATS Streaming channel has the name of another cluster's stream, which it then hides until the next check.</summary>
     /// <param name="name">The stream's name.</param>
     /// <param name="isExact">False if a recent look will do, or any earlier one while the metadata do not answer.</param>
     public async ValueTask LookForViewAsync(string name, bool isExact)
@@ -91,7 +95,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         look.Ignore();
         await (isExact ? look.ConfigureAwait(false) : look.WaitAsync(ViewTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
 
-        async Task LookAsync() => _views.Set(name, (await AskAsync(KeyOf(name)) is { IsServed: true, IsCapturing: false }, time.GetTimestamp()));
+        async Task LookAsync() => _views.Set(name, (await AskAsync(name) is { IsCapturing: false }, time.GetTimestamp()));
     }
 
     /// <summary>The means to read a stream's present mark without allocating. In a super-cluster only.</summary>
@@ -134,12 +138,11 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         && !(_views.TryGetValue(name, out var view) && view.Exists) ? entry : null;
 
     /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
-    public StreamSettings? FindInCatalog(string name) =>
-        ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { IsServed: true } stream ? Shown(stream) : null;
+    public StreamSettings? FindInCatalog(string name) => ChannelKey.IsName(name) ? ShownIfServed(catalog.Find(KeyOf(name))) : null;
 
     /// <summary>Finds a copy that was to move here from a cluster which no longer lists the stream; null for any other.</summary>
     public StreamSettings? FindOrphan(string name) =>
-        ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { IsArriving: true } copy && FindHome(name) is null ? Shown(copy) : null;
+        ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { Phase: StreamPhase.Arriving } copy && FindHome(name) is null ? Shown(copy) : null;
 
     /// <inheritdoc cref="StreamCatalog.FindHeld"/>
     public HandoverQueue? FindHeld(string name) => SuperCluster is not null && ChannelKey.IsName(name) ? catalog.FindHeld(KeyOf(name)) : null;
@@ -148,7 +151,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async ValueTask<StreamMove?> WaitForHandoverAsync(string name, TimeSpan limit)
     {
         var begun = time.GetTimestamp();
-        for (var changed = catalog.Changed; FindInCatalog(name) is { IsHeld: true } held; changed = catalog.Changed)
+        for (var changed = catalog.Changed; FindInCatalog(name) is { Phase: StreamPhase.Held } held; changed = catalog.Changed)
         {
             if (limit - time.GetElapsedTime(begun) is not { Ticks: > 0 } rest)
             {
@@ -165,7 +168,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public Task<StreamChange> CheckAsync(StreamSettings stream) => Streams.CheckAsync(stream);
 
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
-        [.. (await Streams.ListAsync()).Where(stream => stream.IsServed && ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
+        [.. (await Streams.ListAsync()).Where(stream => stream.Allows(StreamUse.Find) && ChannelKey.Parse(stream.Name).Account == Name).Select(Shown)];
 
     /// <summary>The streams of all accounts, under the names that the cluster has for them.</summary>
     public Task<StreamSettings[]> ListAllAsync() => Streams.ListAsync();
@@ -237,7 +240,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Counts the streams of all clusters against the account's limit. The metadata count those of this cluster, exactly.</summary>
     private async Task<bool> IsOneTooManyAsync(StreamSettings stream)
     {
-        if (!stream.IsServed || FindLimits(stream.Replicas) is not { MaxStreams: { } max, Replicas: var tier } || !Elsewhere.Any())
+        if (!stream.Allows(StreamUse.Find) || FindLimits(stream.Replicas) is not { MaxStreams: { } max, Replicas: var tier } || !Elsewhere.Any())
         {
             return false;
         }
@@ -252,7 +255,10 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         return isTooMany;
     }
 
-    private Task<StreamSettings?> AskAsync(string key) => LeaderCalls.RetryAsync(time, () => Streams.FindAsync(key));
+    private async Task<StreamSettings?> AskAsync(string name) =>
+        ChannelKey.IsName(name) ? ShownIfServed(await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(KeyOf(name)))) : null;
+
+    private static StreamSettings? ShownIfServed(StreamSettings? stream) => stream?.Allows(StreamUse.Find) == true ? Shown(stream) : null;
 
     private static StreamChange Shown(StreamChange change) => change.Stream is { } stream ? change with { Stream = Shown(stream) } : change;
 }

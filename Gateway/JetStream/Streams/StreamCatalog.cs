@@ -188,7 +188,7 @@ internal sealed partial class StreamCatalog(
         _stopping.Dispose();
     }
 
-    private static bool IsLocalMirror(StreamSettings stream) => stream is { Mirror.IsLocal: true, IsServed: true };
+    private static bool IsLocalMirror(StreamSettings stream) => stream is { Mirror.IsLocal: true } && stream.Allows(StreamUse.Find);
 
     private void Take(CatalogUpdate news)
     {
@@ -203,7 +203,7 @@ internal sealed partial class StreamCatalog(
         foreach (var stream in news.Changed.Where(stream => Find(stream.Name)?.Version != stream.Version))
         {
             Follow(stream);
-            if (stream is { IsBeingRestored: true, IsCapturing: true } && !_known.Task.IsCompleted)
+            if (stream.Phase == StreamPhase.Restoring && !_known.Task.IsCompleted)
             {
                 LogRestoreNotFinished(stream.Name);
             }
@@ -253,7 +253,7 @@ internal sealed partial class StreamCatalog(
         InterestScope[] scopes = SuperCluster is null || DirectoryEntry.IsRegional(stream.Name) ? [scope] : [scope, InterestScope.OtherDomains];
         InternalSubscription[] subscriptions =
         [
-            .. from subject in (stream.IsServed ? stream.Subjects : []).Distinct(StringComparer.Ordinal)
+            .. from subject in (stream.Allows(StreamUse.Find) ? stream.Subjects : []).Distinct(StringComparer.Ordinal)
                from clients in scopes
                select staying.GetValueOrDefault((subject, clients))
                    ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, clients) { TakesImports = true },
@@ -262,7 +262,7 @@ internal sealed partial class StreamCatalog(
         var entry = new Entry(stream, router, publisher, subscriptions, ExpectAcks(ChannelKey.Parse(stream.Name)));
 
         // Publishes of other clusters find the stream by its entry or by its route, so one of them must be there at all times.
-        if (SuperCluster is not null && former is { Stream.IsServed: false })
+        if (SuperCluster is not null && former?.Stream.Allows(StreamUse.Find) == false)
         {
             _streams[stream.Name] = entry;
         }

@@ -88,7 +88,7 @@ internal sealed partial class StreamRequests
     {
         var (current, key) = (SettingsCodec.ConfigOf(stream), account.KeyOf(stream.Name));
         var obstacle = ChannelMetadataKeys.HasChannel(stream) ? "it is a channel of NATS Streaming, which stays with its cluster id"
-            : stream.IsMovingIn || stream.IsBeingRestored ? "it is still being filled"
+            : !stream.Allows(StreamUse.MoveAway) ? $"it is {stream.Phase.Describe()}"
             : DirectoryEntry.IsRegional(key) ? "each cluster has its own"
             : !(config with { Placement = current.Placement }).IsSameAs(current) ? "an update that moves it must change nothing but the placement"
             : cluster.Directory.View.FindObstacleToMove(key);

@@ -57,8 +57,8 @@ internal sealed partial class StreamRequests(
     private Task<object> HandleAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch
     {
         ApiOperation.StreamDelete => DeleteAsync(stream),
-        ApiOperation.StreamUpdate or ApiOperation.StreamPurge or ApiOperation.StreamMsgDelete when stream.IsMovingIn =>
-            Task.FromResult<object>(ApiErrors.StreamMovingIn),
+        ApiOperation.StreamUpdate or ApiOperation.StreamPurge or ApiOperation.StreamMsgDelete when !stream.Allows(StreamUse.Change) =>
+            Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
         ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => UnlessAbsentAsync(stream, () => AskLeaderAsync(operation, stream, body)),
     };
@@ -119,8 +119,8 @@ internal sealed partial class StreamRequests(
         var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
-            return !existing.IsServed ? ApiErrors.StreamNameExist
-                : existing.IsMovingIn ? ApiErrors.StreamMovingIn
+            return !existing.Allows(StreamUse.Find) ? ApiErrors.StreamNameExist
+                : !existing.Allows(StreamUse.Change) ? ApiErrors.StreamNotOpen(existing.Phase)
                 : StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
                     ? await UnlessAbsentAsync(existing, () => DescribeAsync(existing)) with { DidCreate = true }
                 : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)

@@ -63,12 +63,12 @@ public sealed record DirectoryEntry
     /// <summary>The entry that a cluster writes for one of its streams; null for none.</summary>
     internal static DirectoryEntry? Of(StreamSettings stream, string cluster)
     {
-        if (!stream.IsCapturing || stream.IsArriving || IsRegional(stream.Name))
+        if (!stream.IsCapturing || stream.Phase == StreamPhase.Arriving || IsRegional(stream.Name))
         {
             return null;
         }
 
-        var (config, isSignedOver) = (SettingsCodec.ConfigOf(stream), stream.MovedTo.Length > 0);
+        var (config, isSignedOver) = (SettingsCodec.ConfigOf(stream), stream.Phase == StreamPhase.Left);
         ListedSource[] sources =
             [.. (config.Sources ?? []).Where(static one => one.External is null).Select(static one => new ListedSource(one.Name, one.FilterSubject))];
         return new DirectoryEntry

@@ -66,7 +66,7 @@ internal sealed class NameClaims
         }
 
         // A stream that moves has its name and its subjects already.
-        var isMove = !stream.IsServed || current is { IsServed: false } || (current is null && stream.Generation > 0);
+        var isMove = !stream.Allows(StreamUse.Find) || current?.Allows(StreamUse.Find) == false || (current is null && stream.Generation > 0);
         var wanted = new NameClaim(stream.Name, IsNew: current is null, [.. stream.Subjects.Except(current?.Subjects ?? [], StringComparer.Ordinal)]);
         var outcome = isMove || wanted is { IsNew: false, Subjects: [] } ? await change() : await ClaimAsync(wanted, change);
         var isNews = current is null || !DirectoryJson.Write(entry).SequenceEqual(DirectoryJson.Write(DirectoryEntry.Of(current, own)));

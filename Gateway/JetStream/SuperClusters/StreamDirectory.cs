@@ -39,7 +39,7 @@ internal sealed class StreamDirectory
     {
         lock (_gate)
         {
-            var (entry, isServed) = (stream is null ? null : DirectoryEntry.Of(stream, _view.Own), stream is { IsServed: true });
+            var (entry, isServed) = (stream is null ? null : DirectoryEntry.Of(stream, _view.Own), stream?.Allows(StreamUse.Find) == true);
             _own.Remove(key);
             _ = entry is not null && _own.TryAdd(key, entry);
             _ = isServed ? _served.Add(key) : _served.Remove(key);
