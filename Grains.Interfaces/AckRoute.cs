@@ -27,7 +27,7 @@ public sealed class AckRoute
         {
             await AskAsync(acks);
         }
-        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (exception.IsPassing())
         {
             await SendAgainAsync(acks);
         }
@@ -44,7 +44,7 @@ public sealed class AckRoute
                 await _askGrain(acks);
             }
         }
-        catch (Exception exception) when (_locals is not null && LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (_locals is not null && exception.IsPassing())
         {
             if (!await _locals.TryForwardAsync(_subscription, acks))
             {

@@ -66,7 +66,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     /// <summary>Result of a batch whose call failed.</summary>
     public PublishResult ResultOf(ChannelName channel, Exception exception)
     {
-        if (exception is OrleansException or TimeoutException)
+        if (exception.IsFailedCall())
         {
             // The called silo is gone or silent. A retry is safe: the next leader recognises a batch that has already arrived.
             LogSiloLost(exception, channel.Described);
@@ -86,7 +86,12 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         var search = new LeaderSearch(time);
         while (locals.IsAbsent(channel))
         {
-            await (search.IsOver(majorityIsAway: true) ? throw LeaderMovedException.Absent() : search.PauseAsync());
+            if (search.IsOver(majorityIsAway: true))
+            {
+                throw LeaderMovedException.Absent();
+            }
+
+            await search.PauseAsync();
         }
 
         return await search.WatchAsync(request(), () => search.IsOver(majorityIsAway: true) && locals.IsAbsent(channel));
@@ -130,7 +135,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         {
             return await byGrain() == true;
         }
-        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (exception.IsPassing())
         {
             if (!await byLink())
             {

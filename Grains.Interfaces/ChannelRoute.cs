@@ -75,7 +75,7 @@ public sealed class ChannelRoute
             var result = _locals.HasReplicas ? await new LeaderSearch(_time).WatchAsync(call.AsTask(), () => _locals.IsAbsent(_channel)) : await call;
             return result.Retry == PublishRetry.Elsewhere ? (await _locals.TryForwardAsync(_channel, batch))?.After(result) ?? result : result;
         }
-        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (exception.IsPassing())
         {
             if (await _locals.TryForwardAsync(_channel, batch) is not { } forwarded)
             {

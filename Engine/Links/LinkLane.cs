@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Bayou.Records.Network;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -43,14 +44,14 @@ internal sealed partial class LinkLane(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var pause = FirstPause;
+        var backoff = new Backoff(FirstPause, options.MaxPause);
         while (!cancellation.IsCancellationRequested)
         {
             var begun = time.GetTimestamp();
             try
             {
                 await using var stream = await ConnectAsync(cancellation);
-                pause = FirstPause;
+                backoff.Reset();
                 _lastReason = null;
                 _frames.Clear();
                 _isConnected = true;
@@ -83,8 +84,7 @@ internal sealed partial class LinkLane(
                 receiver?.OnBroken();
             }
 
-            await Task.Delay(pause, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = pause * 2 < options.MaxPause ? pause * 2 : options.MaxPause;
+            await Task.Delay(backoff.Next(), time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Records.Network;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -61,13 +62,13 @@ public sealed partial class PeerPort : IAsyncDisposable
 
     private async Task AcceptAsync(Action<ISocket> take)
     {
-        var pause = FirstPause;
+        var backoff = new Backoff(FirstPause, LongestPause);
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
                 take(await _port.AcceptAsync(_stopping.Token));
-                pause = FirstPause;
+                backoff.Reset();
             }
             catch (Exception exception) when (_stopping.IsCancellationRequested
                 && exception is SocketException or OperationCanceledException or ObjectDisposedException)
@@ -77,9 +78,9 @@ public sealed partial class PeerPort : IAsyncDisposable
             catch (SocketException exception)
             {
                 // A connection broke during accept, or no file descriptor is left. Without a pause this loop would keep the socket event thread busy.
+                var pause = backoff.Next();
                 LogNotAccepted(exception.Message, (int)pause.TotalMilliseconds);
                 await Task.Delay(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
             }
         }
     }

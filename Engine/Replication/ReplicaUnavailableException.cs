@@ -1,3 +1,5 @@
+using Bayou.Records.Retries;
+
 namespace Bayou.Replication;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace Bayou.Replication;
 /// failures.
 /// </summary>
 [GenerateSerializer, Alias("Bayou.ReplicaUnavailableException")]
-public sealed class ReplicaUnavailableException : OrleansException
+public sealed class ReplicaUnavailableException : OrleansException, IFailedCall
 {
     public ReplicaUnavailableException()
     {
@@ -31,6 +33,14 @@ public sealed class ReplicaUnavailableException : OrleansException
 
     /// <summary>The name of the silo that leads the group, as far as this one knows.</summary>
     [Id(1)] public string? Leader { get; init; }
+
+    /// <summary>A replica that has found no quorum has already waited for one, so that counts as a refusal.</summary>
+    CallOutcome IFailedCall.Outcome => Reason switch
+    {
+        ReplicaUnavailability.Unknown => CallOutcome.Unknown,
+        ReplicaUnavailability.NotLeader or ReplicaUnavailability.Ended or ReplicaUnavailability.OutOfOrder => CallOutcome.NotDone,
+        _ => CallOutcome.Refused,
+    };
 }
 
 /// <summary>Why a replica does not answer for its group.</summary>

@@ -1,5 +1,6 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Consumers;
@@ -155,15 +156,15 @@ internal sealed partial class ConsumerDelivery
         (_isStoring, _hasNewLetters) = (true, false);
         try
         {
-            for (var pause = FirstLetterPause; !IsStopped && Unstored.Any();)
+            var backoff = new Backoff(FirstLetterPause, LongestLetterPause);
+            while (!IsStopped && Unstored.Any())
             {
                 _newLetter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 var round = StoreAfterAsync(_letterWork);
                 _letterWork = round;
                 if (!await round)
                 {
-                    await Task.WhenAny(Task.Delay(pause, Time), _newLetter.Task);
-                    pause = pause * 2 < LongestLetterPause ? pause * 2 : LongestLetterPause;
+                    await Task.WhenAny(Task.Delay(backoff.Next(), Time), _newLetter.Task);
                 }
             }
         }

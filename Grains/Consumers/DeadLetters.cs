@@ -3,6 +3,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Microsoft.Extensions.Logging;
 
@@ -29,7 +30,7 @@ internal sealed partial class DeadLetters(
     private static readonly TimeSpan ReportPause = TimeSpan.FromMinutes(1);
 
     private readonly string _name = NameOf(subscription);
-    private TimeSpan _pause = FirstPause;
+    private readonly Backoff _backoff = new(FirstPause, LongestPause);
     private Copies? _copies;
     private ulong _producerId;
     private ulong _lastNumber;
@@ -54,7 +55,8 @@ internal sealed partial class DeadLetters(
             if (result.Error is null)
             {
                 var ended = _copies.Sequences;
-                (_copies, _pause) = (null, FirstPause);
+                _copies = null;
+                _backoff.Reset();
                 return Report(ended);
             }
 
@@ -64,7 +66,7 @@ internal sealed partial class DeadLetters(
                 _copies = null;
             }
 
-            if (_pause == FirstPause)
+            if (!_backoff.HasPaused)
             {
                 LogNotTaken(target, _name, channel.Name, result.Error);
             }
@@ -72,14 +74,13 @@ internal sealed partial class DeadLetters(
         catch (Exception exception)
         {
             // Retried, since an unreadable segment may be repaired.
-            if (_pause == FirstPause)
+            if (!_backoff.HasPaused)
             {
                 LogFailed(exception, target, _name, channel.Name);
             }
         }
 
-        await Task.Delay(_pause, services.Time);
-        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+        await Task.Delay(_backoff.Next(), services.Time);
         return [];
     }
 

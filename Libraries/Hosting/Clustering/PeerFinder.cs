@@ -4,6 +4,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Hosting;
 
 namespace Bayou.Hosting.Clustering;
@@ -34,11 +35,12 @@ internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEn
         var subject = Encoding.UTF8.GetBytes($"_STAN.peers.{clusterId}");
         router.Subscribe(subject, this, scope: InterestScope.Cluster);
         var publisher = router.CreatePublisher();
-        for (var pause = FirstPause; ; pause = pause < LongestPause ? 2 * pause : pause)
+        var backoff = new Backoff(FirstPause, LongestPause);
+        while (true)
         {
             publisher.Publish(subject, replyTo: [], mesh.Invite(address));
             publisher.Flush();
-            await Task.Delay(pause, time, stoppingToken);
+            await Task.Delay(backoff.Next(), time, stoppingToken);
         }
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Peers.Dialing;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
@@ -101,8 +102,10 @@ internal sealed partial class ThrottledListener(
             return;
         }
 
-        for (var pause = FirstPause; !room.TryTake(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        var backoff = new Backoff(FirstPause, LongestPause);
+        while (!room.TryTake())
         {
+            var pause = backoff.Next();
             Refusals?.Count(Refusal.OpenFiles);
             LogNoRoom(kind, (int)pause.TotalMilliseconds);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(_unbound.Token, cancellationToken);

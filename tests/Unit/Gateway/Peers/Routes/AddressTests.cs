@@ -1,5 +1,6 @@
 using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Retries;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Peers.Routes;
