@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Records.Retries;
 
 namespace Bayou.Grains.Interfaces;
 
@@ -99,6 +100,9 @@ public sealed record StreamingOptions
     /// a lease. A starting server holds requests for the same time. Default ten seconds.
     /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The times of calls between servers, and of their retries (<c>bayou { calls { } }</c>).</summary>
+    public CallTimes Calls { get; init; } = CallTimes.Default;
 
     /// <summary>
     /// Bytes that clients may send to the streaming side before it can serve them, all together; more is refused (<c>bayou { start_buffer }</c>). Default 64

@@ -1,5 +1,6 @@
 using Bayou.Links;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
 using Google.Protobuf;
@@ -14,8 +15,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, TaskCompletionSource<CommandResult>> _asked = [];
+    private readonly AwaitedReplies<ulong, CommandResult> _asked = new();
     private ulong _nextRequest = services.Peers.Current.FirstRequest;
 
     /// <summary>Completed with the encoded result of the command.</summary>
@@ -67,16 +67,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     }
 
     /// <summary>Completes the forwarded command that a result answers. Any thread.</summary>
-    public void OnResult(CommandResult result)
-    {
-        lock (_gate)
-        {
-            if (_asked.Remove(result.Request, out var asked))
-            {
-                asked.SetResult(result);
-            }
-        }
-    }
+    public void OnResult(CommandResult result) => _asked.Answer(result.Request, result);
 
     private Replica Local(GroupId group) =>
         find(group) ?? throw new ReplicaUnavailableException("This server has no replica of the group yet.") { Reason = ReplicaUnavailability.NoQuorum };
@@ -90,38 +81,22 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
             return null;
         }
 
-        var asked = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        ulong request;
-        lock (_gate)
-        {
-            request = _nextRequest++;
-            _asked.Add(request, asked);
-        }
-
+        var request = Interlocked.Increment(ref _nextRequest) - 1;
+        using var asked = _asked.Expect(request);
         var content = new Command { Group = group.Value, Request = request, Data = ByteString.CopyFrom(command.Span) };
         workerOf(group).Post(new Sending(target, PeerLane.Control, FrameItem.Command, content));
-        try
+        if (!await asked.Reply.EndsWithinAsync(services.Options.ProposalTimeout + Pause, services.Time))
         {
-            if (!await asked.Task.EndsWithinAsync(services.Options.ProposalTimeout + Pause, services.Time))
-            {
-                throw new ReplicaUnavailableException($"Server {leader} was given a command and did not answer.");
-            }
+            throw new ReplicaUnavailableException($"Server {leader} was given a command and did not answer.");
+        }
 
-            var result = await asked.Task;
-            return result.Outcome switch
-            {
-                CommandOutcome.Applied => result.Result.Memory,
-                CommandOutcome.Refused => null,
-                _ => throw new ReplicaUnavailableException("The leader changed while the command was running."),
-            };
-        }
-        finally
+        var result = await asked.Reply;
+        return result.Outcome switch
         {
-            lock (_gate)
-            {
-                _asked.Remove(request);
-            }
-        }
+            CommandOutcome.Applied => result.Result.Memory,
+            CommandOutcome.Refused => null,
+            _ => throw new ReplicaUnavailableException("The leader changed while the command was running."),
+        };
     }
 
     /// <summary>A command of another silo, answered over the link.</summary>

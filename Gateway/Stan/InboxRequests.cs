@@ -1,5 +1,4 @@
 using System.Buffers.Text;
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
@@ -7,13 +6,14 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Sends heartbeat requests to clients' inboxes and waits for any reply.</summary>
 internal sealed class InboxRequests : IInternalSubscriber
 {
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<RequestOutcome>> _waiting = new();
+    private readonly AwaitedReplies<ulong, RequestOutcome> _waiting = new();
     private readonly InternalPublishers _replies;
     private readonly TimeProvider _time;
     private readonly string _prefix;
@@ -57,8 +57,7 @@ internal sealed class InboxRequests : IInternalSubscriber
     public async Task<RequestOutcome> RequestAsync(string inbox, TimeSpan timeout)
     {
         var number = Interlocked.Increment(ref _lastNumber);
-        var reply = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _waiting[number] = reply;
+        using var awaited = _waiting.Expect(number);
         Listen();
         try
         {
@@ -68,7 +67,7 @@ internal sealed class InboxRequests : IInternalSubscriber
                 return RequestOutcome.NoResponders;
             }
 
-            return await reply.Task.WaitAsync(TimerRange.Fit(timeout), _time);
+            return await awaited.Reply.WaitAsync(TimerRange.Fit(timeout), _time);
         }
         catch (TimeoutException)
         {
@@ -77,17 +76,15 @@ internal sealed class InboxRequests : IInternalSubscriber
         finally
         {
             StopListening();
-            _waiting.TryRemove(number, out _);
         }
     }
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (Utf8Parser.TryParse(message.Subject[_prefix.Length..], out ulong number, out _)
-            && _waiting.TryGetValue(number, out var reply))
+        if (Utf8Parser.TryParse(message.Subject[_prefix.Length..], out ulong number, out _))
         {
             // A 503 status means no responders; it comes back to the inbox like any reply.
-            reply.TrySetResult(message.Headers.StartsWith("NATS/1.0 503"u8) ? RequestOutcome.NoResponders : RequestOutcome.Replied);
+            _waiting.Answer(number, message.Headers.StartsWith("NATS/1.0 503"u8) ? RequestOutcome.NoResponders : RequestOutcome.Replied);
         }
     }
 

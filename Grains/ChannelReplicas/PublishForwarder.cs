@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Streams;
 using Bayou.Links;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Google.Protobuf;
@@ -18,10 +19,8 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 {
-    /// <summary>How long to wait for an answer. After that the batch is sent again, and a leader with a slow disk recognises the repetition.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
-    private readonly OpenRequests<PublishResult> _underWay = new(time, Timeout, peers.Current.FirstRequest, PublishResult.Lost, isFollowedAtOnce: true);
+    private readonly OpenRequests<PublishResult> _underWay =
+        new(time, CallTimes.Of(time).LinkTimeout, peers.Current.FirstRequest, PublishResult.Lost, isFollowedAtOnce: true);
 
     /// <summary>
     /// Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. The caller gives the bytes away. Any

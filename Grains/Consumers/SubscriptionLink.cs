@@ -7,6 +7,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Links;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 
@@ -18,15 +19,13 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
 {
-    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>How long relay orders are remembered. An unanswered order is repeated several times within this period.</summary>
     private static readonly TimeSpan OrderMemory = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait for the result of a relay order: longer than a gateway waits for room in a connection.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly OpenRequests<bool> _acks = new(services.Time, AckTimeout, services.Peers.Current.FirstRequest, lost: false);
+    private readonly OpenRequests<bool> _acks = new(services.Time, CallTimes.Of(services.Time).LinkTimeout, services.Peers.Current.FirstRequest, lost: false);
     private readonly OpenRequests<Relayed> _relays =
         new(services.Time, RelayTimeout, services.Peers.Current.FirstRequest, lost: new Relayed { IsLost = true });
 

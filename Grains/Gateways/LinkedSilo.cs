@@ -3,6 +3,7 @@ using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Links;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Gateways;
@@ -10,9 +11,6 @@ namespace Bayou.Grains.Gateways;
 /// <summary>A silo that this gateway reaches over a link. Any thread.</summary>
 internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 {
-    /// <summary>How long to wait for an answer. A leader with a slow disk is then asked again, and recognises the batch.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     /// <summary>A silo that is silent for this long after a request gets no new ones: a process that hangs keeps its connection open.</summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(1);
 
@@ -44,7 +42,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     {
         Address = address;
         _time = time;
-        _requests = new(time, Timeout, firstNumber: 1, Lost, isFollowedAtOnce: true);
+        _requests = new(time, CallTimes.Of(time).LinkTimeout, firstNumber: 1, Lost, isFollowedAtOnce: true);
         _isLost = () => _link?.IsConnected != true;
         _link = new RequestLink(name, address, this, options, time, logger);
         _timer = time.CreateTimer(_ => Tick(), state: null, TickInterval, TickInterval);

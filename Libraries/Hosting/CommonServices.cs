@@ -103,6 +103,13 @@ internal static class CommonServices
             feature.Add?.Invoke(builder, options);
         }
 
+        // Added last, since a feature may have replaced the clock.
+        if (builder.Services.Last(static service => service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService).ImplementationInstance
+            is TimeProvider clock)
+        {
+            builder.Services.AddSingleton(options.Streaming.Calls.AttachTo(clock));
+        }
+
         var app = builder.Build();
         app.Use(LeaveSocketThreadAsync);
         foreach (var feature in features)

@@ -28,9 +28,6 @@ namespace Bayou.Silo.Gateways;
 /// </summary>
 internal static class GatewayHost
 {
-    /// <summary>Longer than any failover should take, as between silos.</summary>
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>How often Orleans asks where the silos are.</summary>
     private static readonly TimeSpan RefreshPeriod = TimeSpan.FromSeconds(1);
 
@@ -88,7 +85,7 @@ internal static class GatewayHost
 
         // A silo that is still joining its cluster reports no grain types, and is asked again only after this interval.
         client.Configure<TypeManagementOptions>(static types => types.TypeMapRefreshInterval = RefreshPeriod);
-        client.Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = ResponseTimeout);
+        client.Configure<ClientMessagingOptions>(messaging => messaging.ResponseTimeout = options.Streaming.Calls.Timeout);
         if (options.Gateway.Cluster?.Tls is not null)
         {
             client.UseRouteTls();

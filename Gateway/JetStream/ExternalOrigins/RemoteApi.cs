@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
@@ -19,7 +19,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly string _inbox = $"{inboxes}.{NewName()}.";
-    private readonly ConcurrentDictionary<string, TaskCompletionSource<LineMessage>> _waiting = new(StringComparer.Ordinal);
+    private readonly AwaitedReplies<string, LineMessage> _waiting = new();
     private readonly Lock _gate = new();
     private Task<IAsyncDisposable>? _subscription;
     private long _count;
@@ -50,12 +50,12 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
         where T : RemoteAnswer, new()
     {
         await ListenAsync();
-        var (inbox, answered) = (NextInbox(), new TaskCompletionSource<LineMessage>(TaskCreationOptions.RunContinuationsAsynchronously));
-        _waiting[inbox] = answered;
+        var inbox = NextInbox();
+        using var awaited = _waiting.Expect(inbox);
         try
         {
             var isSent = await line.PublishAsync($"{prefix}.{request}", inbox, Encoding.UTF8.GetBytes(body), headers);
-            var answer = isSent ? await answered.Task.WaitAsync(Timeout, time, end) : default;
+            var answer = isSent ? await awaited.Reply.WaitAsync(Timeout, time, end) : default;
             return !isSent || HeaderBlock.HasStatus(answer.Headers) ? throw new UnansweredException($"no responders on {Show(request)}")
                 : ApiJson.TryRead<T>(answer.Payload, out var read) ? read
                 : throw new IOException($"the answer on {Show(request)} is not one of JetStream");
@@ -63,10 +63,6 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
         catch (TimeoutException exception)
         {
             throw new UnansweredException($"no answer on {Show(request)} within {Timeout.TotalSeconds} seconds", exception);
-        }
-        finally
-        {
-            _waiting.TryRemove(inbox, out _);
         }
     }
 
@@ -100,8 +96,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
     {
         lock (_gate)
         {
-            return _subscription ??= line.SubscribeAsync(
-                _inbox + "*", answer => _waiting.GetValueOrDefault(Encoding.UTF8.GetString(answer.Subject))?.TrySetResult(answer));
+            return _subscription ??= line.SubscribeAsync(_inbox + "*", answer => _waiting.Answer(Encoding.UTF8.GetString(answer.Subject), answer));
         }
     }
 }

@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -41,7 +41,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, ISessionOwner> _owners = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, TaskCompletionSource> _asked = new(StringComparer.Ordinal);
+    private readonly AwaitedReplies<string, bool> _asked = new();
     private long _askedCount;
 
     /// <summary>The subjects to subscribe this object to: one by which other servers see that this one lives, and those on which they reach it.</summary>
@@ -166,8 +166,8 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             case [_, _, _, "release", var key, var asker, var number] when message.Publisher is { Kind: not ConnectionKind.Client }:
                 _ = ReleaseAsync(key, $"{Prefix}{asker}.released.{number}");
                 break;
-            case [_, _, _, "released", var number] when _asked.TryGetValue(number, out var asked):
-                asked.TrySetResult();
+            case [_, _, _, "released", var number]:
+                _asked.Answer(number, true);
                 break;
             case [_, _, _, "reply", var key, var request]:
                 Find(key)?.Reply(request, message);
@@ -202,10 +202,9 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         }
 
         var number = Interlocked.Increment(ref _askedCount).ToString(CultureInfo.InvariantCulture);
-        var asked = _asked[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var asked = _asked.Expect(number);
         stores.Publishers.SendWithHeaders($"{Prefix}{other}.release.{key}.{server}.{number}", headers: [], payload: []);
-        await asked.Task.WaitAsync(ReleaseTimeout, stores.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _asked.TryRemove(number, out _);
+        await ((Task)asked.Reply).WaitAsync(ReleaseTimeout, stores.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return true;
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
@@ -9,6 +8,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Stores;
@@ -30,7 +30,7 @@ internal sealed class MqttStream : IPubAckWriter
     private readonly ChannelName _channel;
     private readonly ChannelPublisher _publisher;
     private readonly StoredMessages _stored;
-    private readonly ConcurrentDictionary<long, TaskCompletionSource<(ulong, PublishVerdict?)>> _writes = new();
+    private readonly AwaitedReplies<long, (ulong, PublishVerdict?)> _writes = new();
     private long _writeCount;
 
     public MqttStream(StreamSettings settings, InternalPublishers replies, StreamServices services)
@@ -73,27 +73,20 @@ internal sealed class MqttStream : IPubAckWriter
     {
         var (number, token) = (Interlocked.Increment(ref _writeCount), new byte[sizeof(long)]);
         BinaryPrimitives.WriteInt64LittleEndian(token, number);
-        var write = _writes[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        try
+        using var write = _writes.Expect(number);
+        if (!TryAdd(Server, NewRecord.Of(subject, replyTo: [], id, headers, payload), token))
         {
-            if (!TryAdd(Server, NewRecord.Of(subject, replyTo: [], id, headers, payload), token))
-            {
-                throw new MqttException(ReasonCode.ServerBusy, PublishBacklog.IsFull);
-            }
+            throw new MqttException(ReasonCode.ServerBusy, PublishBacklog.IsFull);
+        }
 
-            _publisher.SendSoon();
-            return await write.Task.WaitAsync(PublishBacklog.Timeout, _services.Time) switch
-            {
-                (var sequence, null) => sequence,
-                (_, { Reason: PublishRefusal.Duplicate } first) => first.Sequence,
-                (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
-                (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}"),
-            };
-        }
-        finally
+        _publisher.SendSoon();
+        return await write.Reply.WaitAsync(PublishBacklog.Timeout, _services.Time) switch
         {
-            _writes.TryRemove(number, out _);
-        }
+            (var sequence, null) => sequence,
+            (_, { Reason: PublishRefusal.Duplicate } first) => first.Sequence,
+            (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
+            (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}"),
+        };
     }
 
     /// <summary>Reads one message; null if none matches.</summary>
@@ -159,10 +152,7 @@ internal sealed class MqttStream : IPubAckWriter
     void IPubAckWriter.Write(
         InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
     {
-        if (_writes.TryGetValue(BinaryPrimitives.ReadInt64LittleEndian(ackInbox), out var write))
-        {
-            write.TrySetResult((sequence, verdict));
-        }
+        _writes.Answer(BinaryPrimitives.ReadInt64LittleEndian(ackInbox), (sequence, verdict));
     }
 
     private Task<StoredMessage?> FindNextAsync(string filter, ulong after) => ReadAsync(new MessageQuery(after + 1, filter)).AsTask();

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
@@ -6,6 +5,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -70,8 +70,8 @@ public sealed class ClientRequests
     {
         private readonly InternalPublishers _publishers = new(account.Router);
 
-        /// <summary>Answers whose next part has not been asked for yet, by their ids.</summary>
-        private readonly ConcurrentDictionary<string, (IPublisher Client, TaskCompletionSource<string> Asked)> _waiting = new(StringComparer.Ordinal);
+        /// <summary>Answers whose next part has not been asked for yet, by their clients and ids.</summary>
+        private readonly AwaitedReplies<(IPublisher Client, string Id), string> _waiting = new();
 
         /// <summary>The user of each answer under way; null for an administrator. Guarded by its own lock.</summary>
         private readonly List<string?> _answered = [];
@@ -133,7 +133,7 @@ public sealed class ClientRequests
 
         private void Continue(IPublisher client, string id, string reply)
         {
-            if (!_waiting.TryGetValue(id, out var answer) || answer.Client != client || !answer.Asked.TrySetResult(reply))
+            if (!_waiting.Answer((client, id), reply))
             {
                 throw new RequestRefusedException(StatusCodes.Status404NotFound, "The rest of the answer is gone: the connection broke, or paused too long.");
             }
@@ -171,12 +171,16 @@ public sealed class ClientRequests
         /// <summary>Sends a part, and returns where the next one goes; null if the client does not ask for it.</summary>
         private async Task<string?> SendAndWaitAsync(IPublisher client, string reply, AnswerPart part)
         {
-            var (id, asked) = (Chance.NewGuid().ToString("N"), new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
-            _waiting[id] = (client, asked);
-            Send(reply, part, id);
-            await ((Task)asked.Task).WaitAsync(ClientAnswer.LongestPause, owner._time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _waiting.TryRemove(id, out _);
-            return asked.TrySetCanceled() ? null : await asked.Task;
+            var id = Chance.NewGuid().ToString("N");
+            var asked = _waiting.Expect((client, id));
+            using (asked)
+            {
+                Send(reply, part, id);
+                await ((Task)asked.Reply).WaitAsync(ClientAnswer.LongestPause, owner._time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            // Read after the entry is gone, so that a request which comes at the last moment is either served or refused.
+            return asked.Reply.IsCanceled ? null : await asked.Reply;
         }
 
         private void Send(string reply, AnswerPart part, string? next = null) => _publishers.SendWithHeaders(

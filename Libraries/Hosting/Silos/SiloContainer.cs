@@ -37,9 +37,6 @@ internal static class SiloContainer
     /// <summary>Interval of a silo's "I am alive" writes. Released servers take a silo for stale after three missed ones.</summary>
     private static readonly TimeSpan AliveInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longer than any failover should take: a call to a mute silo must not hold its caller for long.</summary>
-    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>Makes a silo that is not started.</summary>
     /// <param name="server">The outer container.</param>
     /// <param name="options">The options of the server.</param>
@@ -126,7 +123,7 @@ internal static class SiloContainer
         }
 
         silo.Configure<SiloOptions>(named => named.SiloName = options.Peers!.NodeId);
-        silo.Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = ResponseTimeout);
+        silo.Configure<SiloMessagingOptions>(messaging => messaging.ResponseTimeout = options.Streaming.Calls.Timeout);
         silo.Configure<ClusterMembershipOptions>(static membership =>
         {
             membership.ProbeTimeout = ProbeTimeout;

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Snapshots;
@@ -6,6 +5,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Import.JetStream;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -30,7 +30,7 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
     private readonly InternalPublishers _publishers;
     private readonly InternalSubscription[] _subscriptions;
     private readonly string _answers = $"answer.{Chance.NewGuid():N}.";
-    private readonly ConcurrentDictionary<string, TaskCompletionSource<byte[]>> _waiting = new(StringComparer.Ordinal);
+    private readonly AwaitedReplies<string, byte[]> _waiting = new();
 
     public FileExchange(AccountTable accounts, string name, LocalFiles files)
     {
@@ -51,7 +51,7 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
         var payload = message.Payload.ToArray();
         if (message.ReplyTo.IsEmpty)
         {
-            _waiting.GetValueOrDefault(Encoding.UTF8.GetString(message.Subject))?.TrySetResult(payload);
+            _waiting.Answer(Encoding.UTF8.GetString(message.Subject), payload);
             return;
         }
 
@@ -136,29 +136,22 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
 
         private BinaryReader Ask(string path, long offset, int length)
         {
-            var (replyTo, answer) = ($"{exchange._answers}{Chance.NewGuid():N}", new TaskCompletionSource<byte[]>());
-            exchange._waiting[replyTo] = answer;
-            try
+            var replyTo = $"{exchange._answers}{Chance.NewGuid():N}";
+            using var awaited = exchange._waiting.Expect(replyTo);
+            var request = Encode(writer =>
             {
-                var request = Encode(writer =>
-                {
-                    writer.Write(path);
-                    writer.Write(offset);
-                    writer.Write(length);
-                });
-                if (exchange._publishers.Send(Encoding.UTF8.GetBytes(SubjectOf(server)), Encoding.UTF8.GetBytes(replyTo), request) == 0
-                    || !answer.Task.Wait(AnswerTimeout, cancellation))
-                {
-                    throw new TimeoutException($"{server} does not answer");
-                }
+                writer.Write(path);
+                writer.Write(offset);
+                writer.Write(length);
+            });
+            if (exchange._publishers.Send(Encoding.UTF8.GetBytes(SubjectOf(server)), Encoding.UTF8.GetBytes(replyTo), request) == 0
+                || !awaited.Reply.Wait(AnswerTimeout, cancellation))
+            {
+                throw new TimeoutException($"{server} does not answer");
+            }
 
-                var reader = new BinaryReader(new MemoryStream(answer.Task.Result));
-                return reader.ReadString() is { Length: > 0 } failure ? throw new IOException($"{server}: {failure}") : reader;
-            }
-            finally
-            {
-                exchange._waiting.TryRemove(replyTo, out _);
-            }
+            var reader = new BinaryReader(new MemoryStream(awaited.Reply.Result));
+            return reader.ReadString() is { Length: > 0 } failure ? throw new IOException($"{server}: {failure}") : reader;
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
@@ -18,7 +19,7 @@ public sealed class ClusterCalls
 
     private readonly SuperClusterMesh _mesh;
     private readonly ConcurrentDictionary<string, Func<string, byte[], Task<byte[]>>> _handlers = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<(ClusterPeer Line, string Number), TaskCompletionSource<byte[]>> _waiting = new();
+    private readonly AwaitedReplies<(ClusterPeer Line, string Number), byte[]> _waiting = new();
     private long _count;
     private int _handledCount;
 
@@ -37,17 +38,10 @@ public sealed class ClusterCalls
         }
 
         var key = (line, Number: Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture));
-        var answer = _waiting[key] = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        try
-        {
-            return !line.IsClosed && TrySend(line, "call", verb, key.Number, body.Span)
-                ? await answer.Task.WaitAsync(cancellationToken)
-                : throw new IOException($"the line to {cluster} takes no more");
-        }
-        finally
-        {
-            _waiting.TryRemove(key, out _);
-        }
+        using var awaited = _waiting.Expect(key);
+        return !line.IsClosed && TrySend(line, "call", verb, key.Number, body.Span)
+            ? await awaited.Reply.WaitAsync(cancellationToken)
+            : throw new IOException($"the line to {cluster} takes no more");
     }
 
     /// <summary>Takes a call on an inbound line, or its outcome on an outbound one.</summary>
@@ -58,18 +52,22 @@ public sealed class ClusterCalls
         {
             _ = AnswerAsync(line, Encoding.UTF8.GetString(command.Account), number, body);
         }
-        else if (_waiting.TryRemove((line, number), out var answer))
+        else if (command.Origin.SequenceEqual("answer"u8))
         {
-            _ = command.Origin.SequenceEqual("answer"u8) ? answer.TrySetResult(body) : answer.TrySetException(new IOException(Encoding.UTF8.GetString(body)));
+            _waiting.Answer((line, number), body);
+        }
+        else
+        {
+            _waiting.Fail((line, number), new IOException(Encoding.UTF8.GetString(body)));
         }
     }
 
     /// <summary>Fails the calls over a line that has ended.</summary>
     internal void OnClosed(ClusterConnection line)
     {
-        foreach (var (_, answer) in _waiting.Where(call => call.Key.Line == line).OrderBy(static call => call.Key.Number, StringComparer.Ordinal))
+        foreach (var key in _waiting.Keys.Where(call => call.Line == line).OrderBy(static call => call.Number, StringComparer.Ordinal))
         {
-            answer.TrySetException(new IOException($"the line to {line.Terms.Cluster} has ended"));
+            _waiting.Fail(key, new IOException($"the line to {line.Terms.Cluster} has ended"));
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
@@ -6,6 +5,7 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Retries;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.SystemServices.Callouts;
@@ -25,20 +25,20 @@ internal sealed class CalloutClient(
     private static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(1);
 
     private readonly string _inbox = $"$SYS._INBOX.{ServerIdentity.NewName()}.";
-    private readonly ConcurrentDictionary<string, TaskCompletionSource<byte[]>> _awaited = new(StringComparer.Ordinal);
+    private readonly AwaitedReplies<string, byte[]> _awaited = new();
     private readonly ConditionalWeakTable<Account, Lazy<InternalPublishers>> _accounts = [];
 
     public async Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client)
     {
         var replyTo = _inbox + ServerIdentity.NewName();
-        var reply = _awaited[replyTo] = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var awaited = _awaited.Expect(replyTo);
         try
         {
             var (begun, isHeard) = (time.GetTimestamp(), false);
             var user = ServerIdentity.NewPublicKey(PrefixByte.User);
             var request = await turns.TakeTurnAsync(
                 () => client.IsClosed || time.GetElapsedTime(begun) > settings.Options.AuthTimeout ? [] : messages.Write(question, client, user));
-            while (!reply.Task.IsCompleted)
+            while (!awaited.Reply.IsCompleted)
             {
                 var left = settings.Options.AuthTimeout - time.GetElapsedTime(begun);
                 if (left <= TimeSpan.Zero || client.IsClosed)
@@ -48,29 +48,19 @@ internal sealed class CalloutClient(
 
                 isHeard = isHeard || Send(question, replyTo, request);
                 var interval = isHeard ? WaitInterval : SearchInterval;
-                Task next = reply.Task.WaitAsync(left < interval ? left : interval, time);
+                Task next = awaited.Reply.WaitAsync(left < interval ? left : interval, time);
                 await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            return messages.Read(question, user, await reply.Task);
+            return messages.Read(question, user, await awaited.Reply);
         }
         catch (NKeysException exception)
         {
             return new CalloutAnswer(question, User: null, $"the encryption failed: {exception.Message}");
         }
-        finally
-        {
-            _awaited.TryRemove(replyTo, out _);
-        }
     }
 
-    public void OnMessage(in PublishedMessage message)
-    {
-        if (_awaited.TryGetValue(Encoding.UTF8.GetString(message.Subject), out var reply))
-        {
-            reply.TrySetResult(message.Payload.ToArray());
-        }
-    }
+    public void OnMessage(in PublishedMessage message) => _awaited.Answer(Encoding.UTF8.GetString(message.Subject), message.Payload.ToArray());
 
     public void OnReadCompleted(IPublisher publisher)
     {

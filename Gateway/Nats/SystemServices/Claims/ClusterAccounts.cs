@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Peers.Routes;
@@ -7,6 +6,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.SystemServices.Claims;
 
@@ -19,7 +19,7 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
     private readonly TimeProvider _time;
     private readonly InternalPublishers _replies;
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}.";
-    private readonly ConcurrentDictionary<string, Question> _questions = new(StringComparer.Ordinal);
+    private readonly AwaitedReplies<string, string> _questions = new();
     private long _count;
 
     public ClusterAccounts(RouteMesh? mesh, SuperClusterMesh? clusters, SubjectRouter router, AccountStore store, TimeProvider time)
@@ -35,52 +35,28 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
 
     public async Task<string> FindAsync(string account)
     {
-        var question = new Question(ServerCount);
+        var left = ServerCount;
         var replyTo = _inbox + Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture);
-        _questions[replyTo] = question;
+
+        // The first JWT wins. Empty replies end the wait once every server has sent one.
+        using var question = _questions.Expect(replyTo, isFinal: jwt => jwt.Length > 0 || Interlocked.Decrement(ref left) == 0);
         try
         {
             _replies.Send(Encoding.UTF8.GetBytes($"$SYS.REQ.ACCOUNT.{account}.CLAIMS.LOOKUP"), Encoding.UTF8.GetBytes(replyTo), payload: []);
-            return await question.Answer.WaitAsync(TimerRange.Fit(_store.Options.LookupTimeout), _time)
-                ?? throw new IOException("no server of the cluster knows it");
+            return await question.Reply.WaitAsync(TimerRange.Fit(_store.Options.LookupTimeout), _time) is { Length: > 0 } found
+                ? found
+                : throw new IOException("no server of the cluster knows it");
         }
         catch (TimeoutException e)
         {
             throw new IOException("no server of the cluster answered in time", e);
         }
-        finally
-        {
-            _questions.TryRemove(replyTo, out _);
-        }
     }
 
-    public void OnMessage(in PublishedMessage message)
-    {
-        if (_questions.TryGetValue(Encoding.UTF8.GetString(message.Subject), out var question))
-        {
-            question.Take(Encoding.UTF8.GetString(message.Payload));
-        }
-    }
+    public void OnMessage(in PublishedMessage message) => _questions.Answer(Encoding.UTF8.GetString(message.Subject), Encoding.UTF8.GetString(message.Payload));
 
     public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: OnMessage has already handed each reply to the waiting lookup.
-    }
-
-    /// <summary>A lookup sent to several servers. The first JWT wins; the result is null once every server has answered that it has none.</summary>
-    private sealed class Question(int serverCount)
-    {
-        private readonly TaskCompletionSource<string?> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private int _left = serverCount;
-
-        public Task<string?> Answer => _answer.Task;
-
-        public void Take(string jwt)
-        {
-            if (jwt.Length > 0 || Interlocked.Decrement(ref _left) == 0)
-            {
-                _answer.TrySetResult(jwt.Length > 0 ? jwt : null);
-            }
-        }
     }
 }

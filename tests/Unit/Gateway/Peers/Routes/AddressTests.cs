@@ -1,6 +1,5 @@
 using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Settings;
-using Bayou.Records.Retries;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Peers.Routes;
@@ -70,19 +69,5 @@ public sealed class AddressTests
         urls.WithdrawOwn();
         Assert.Empty(urls.All);
         Assert.Equal(3, changes);
-    }
-
-    [Fact]
-    public void Pauses_GrowToTheLimitAndBeginAgain()
-    {
-        var backoff = new Backoff(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1), new Random(1));
-        double[] nominal = [100, 200, 400, 800, 1000, 1000];
-        foreach (var longest in nominal)
-        {
-            Assert.InRange(backoff.Next().TotalMilliseconds, longest / 2, longest);
-        }
-
-        backoff.Reset();
-        Assert.InRange(backoff.Next().TotalMilliseconds, 50, 100);
     }
 }
