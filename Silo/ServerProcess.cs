@@ -208,7 +208,7 @@ internal static class ServerProcess
 
     /// <summary>A proposal or a call to another server may fail after its caller has given up waiting for it. That is no fault of the program.</summary>
     internal static LogLevel LevelOfUnobserved(AggregateException failure) => failure.Flatten().InnerExceptions.All(
-        static exception => exception is ReplicaUnavailableException or LeaderMovedException or TimeoutException || LeaderCalls.IsPassing(exception))
+        static exception => exception.IsFailedCall())
         ? LogLevel.Debug
         : LogLevel.Error;
 

@@ -4,6 +4,7 @@ using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Mqtt;
@@ -28,7 +29,7 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         {
             answer = MonitoringAnswer.BadRequest(exception.Message);
         }
-        catch (Exception exception) when (exception is MqttException or OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall() || exception is MqttException)
         {
             answer = Results.Text($"The sessions cannot be read: {exception.Message}", statusCode: StatusCodes.Status503ServiceUnavailable);
         }

@@ -54,7 +54,7 @@ internal sealed class GatewayRegistration(
         {
             await registry().UnregisterAsync(id);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException or ObjectDisposedException)
+        catch (Exception exception) when (exception.IsFailedCall() || exception is ObjectDisposedException)
         {
             // The silo went down before us, as after a failed start. The registration then expires with its lease, so there is nothing to report.
         }

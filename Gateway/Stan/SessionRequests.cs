@@ -92,7 +92,7 @@ internal sealed class SessionRequests(
                 await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(client.Value).CloseAsync(opened.Session));
             }
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             // The session stays open. When the next client connects with this id, the old one does not answer and is replaced.
             StreamingLog.SessionLeft(logger, exception, client);
@@ -130,7 +130,7 @@ internal sealed class SessionRequests(
         {
             return await sessions.FindAsync(connId).WaitAsync(LongestLookup, time) is null;
         }
-        catch (Exception exception) when (exception is TimeoutException or OrleansException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return false;
         }

@@ -129,7 +129,7 @@ public sealed partial class BucketAdministration(
                 ? BucketAnswers.ChangedMeanwhile(key, revision, verdict.Sequence)
                 : BucketAnswers.NotStored(bucket, result);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return new AdminResult
             {

@@ -104,7 +104,7 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         {
             return await InspectAsync(stream, question);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             // This stream has no majority; the other buckets can still be listed.
             return null;

@@ -167,7 +167,7 @@ public sealed partial class ChannelAdministration(
         {
             change = await CallAsync(channel, grain => grain.DeleteAsync(group.Value, force, dryRun));
         }
-        catch (OrleansException) when (host.ReachesMajority)
+        catch (Exception exception) when (exception.IsFailedCall() && host.ReachesMajority)
         {
             if (force && !dryRun)
             {
@@ -271,7 +271,7 @@ public sealed partial class ChannelAdministration(
         {
             return await decide();
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return new AdminResult
             {

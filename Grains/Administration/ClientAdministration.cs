@@ -62,7 +62,7 @@ public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDi
                 Message = $"The session of client {client} ends, with {subscriptions} and its connection. Its durables stay.",
             };
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return new AdminResult
             {

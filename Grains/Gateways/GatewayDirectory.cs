@@ -116,7 +116,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
             await gateway.EndSessionAsync(session);
             return true;
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return false;
         }

@@ -42,7 +42,7 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
             gateway = await gateways.FindAsync();
             return gateway is null ? DeliveryOutcome.NoInterest : await gateway.DeliverAsync(delivery);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             LogGatewayLost(exception, delivery.Channel.Described);
             if (gateway is not null)

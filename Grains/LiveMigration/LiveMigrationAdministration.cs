@@ -66,7 +66,7 @@ public sealed partial class LiveMigrationAdministration(
         {
             return await streams.FinishAsync(stream, force, dryRun);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"{exception.Message} Ask again; streams that are finished stay so." };
         }
@@ -104,7 +104,7 @@ public sealed partial class LiveMigrationAdministration(
                 ? await FinishAsync(copies, source, [.. obstacles, .. warnings], force, dryRun)
                 : new AdminResult { Outcome = AdminOutcome.Refused, Message = string.Join(' ', obstacles), Allowed = ["force"] };
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return Unavailable(exception.Message);
         }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
@@ -188,7 +189,7 @@ public sealed partial class LiveStreamMigration(
         }
         catch (Exception exception)
         {
-            trouble = OldServer.IsTrouble(exception) || exception is ReplicaUnavailableException or InvalidDataException or OrleansException or TimeoutException
+            trouble = OldServer.IsTrouble(exception) || exception.IsFailedCall() || exception is InvalidDataException
                 ? exception.Message
                 : exception.ToString();
         }

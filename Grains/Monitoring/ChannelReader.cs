@@ -99,7 +99,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         {
             return await grains.GetGrain<ISubscriptionGrain>(id.ToGrainKey()).InspectAsync();
         }
-        catch (OrleansException exception) when (LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return null;
         }

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
@@ -11,7 +12,7 @@ internal static class MoveCalls
 {
     /// <summary>Whether an exception tells of something that is out of reach or refused, and not of a fault of the program.</summary>
     public static bool IsTrouble(Exception exception) =>
-        exception is IOException or InvalidDataException or ReplicaUnavailableException or OrleansException or TimeoutException;
+        exception.IsFailedCall() || exception is IOException or InvalidDataException;
 
     /// <summary>Sends a request about a stream's move, and returns the answer, which may name a problem.</summary>
     public static async Task<MoveAnswer> AskAsync(this IOtherHomes homes, StreamSettings stream, MoveRequest request)

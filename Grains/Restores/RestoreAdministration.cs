@@ -75,7 +75,7 @@ public sealed partial class RestoreAdministration(
                 LogUndone(deleted);
             }
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
+        catch (Exception exception) when (exception.IsFailedCall() || exception is IOException)
         {
             LogNotUndone(exception);
         }

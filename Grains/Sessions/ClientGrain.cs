@@ -353,7 +353,7 @@ public sealed partial class ClientGrain(
             {
                 return await gateway.RequestAsync(inbox, timeout).WaitAsync(TimerRange.Fit(timeout + GatewayTimeout), time);
             }
-            catch (Exception exception) when (exception is OrleansException or TimeoutException)
+            catch (Exception exception) when (exception.IsFailedCall())
             {
                 LogGatewayLost(exception, Id);
                 gateways.Forget(gateway);

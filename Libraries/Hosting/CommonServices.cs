@@ -13,6 +13,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
+using Bayou.Records.Retries;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -103,11 +104,11 @@ internal static class CommonServices
             feature.Add?.Invoke(builder, options);
         }
 
-        // Added last, since a feature may have replaced the clock.
-        if (builder.Services.Last(static service => service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService).ImplementationInstance
-            is TimeProvider clock)
+        // After the features, since one of them may have replaced the clock.
+        if (options.Streaming.Calls != CallTimes.Default)
         {
-            builder.Services.AddSingleton(options.Streaming.Calls.AttachTo(clock));
+            var clock = builder.Services.Last(static service => service.ServiceType == typeof(TimeProvider) && !service.IsKeyedService);
+            builder.Services.AddSingleton(options.Streaming.Calls.AttachTo((TimeProvider)clock.ImplementationInstance!));
         }
 
         var app = builder.Build();

@@ -1,5 +1,5 @@
 using Bayou.Grains.Interfaces;
-using Bayou.Replication;
+using Bayou.Records.Retries;
 
 namespace Bayou.Hosting;
 
@@ -23,8 +23,7 @@ internal static class SiloRequests
             {
                 return await ask();
             }
-            catch (Exception exception) when (exception is TimeoutException or OrleansException or LeaderMovedException
-                || exception.GetBaseException() is ReplicaUnavailableException or ObjectDisposedException)
+            catch (Exception exception) when (exception.IsFailedCall() || exception.GetBaseException() is IFailedCall or ObjectDisposedException)
             {
                 onFailure?.Invoke(exception);
                 await Task.Delay(Pause, time, cancellationToken);

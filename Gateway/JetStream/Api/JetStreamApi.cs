@@ -349,7 +349,7 @@ internal sealed partial class JetStreamApi
         }
 
         // The log has said which servers are down, and clients of an absent stream ask again and again.
-        if (!LeaderCalls.IsAbsent(exception))
+        if (!exception.IsAbsence())
         {
             LogRequestFailed(exception, call.Subject);
         }

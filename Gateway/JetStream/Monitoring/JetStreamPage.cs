@@ -191,7 +191,7 @@ internal sealed class JetStreamPage(
         {
             return await ask();
         }
-        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return null;
         }

@@ -41,7 +41,7 @@ internal sealed class DirectGets(
                 : found.Sequence > 0 && stored.Open(found) is var message ? new ApiReply(HeadersOf(stream, request, message, ""), message.Payload)
                 : ApiReply.Status("404 Message Not Found");
         }
-        catch (Exception exception) when (exception is InvalidDataException || LeaderCalls.IsAbsent(exception))
+        catch (Exception exception) when (exception is InvalidDataException || exception.IsAbsence())
         {
             // An error in JSON would look like a message.
             return ApiReply.Status("503");
@@ -126,7 +126,7 @@ internal sealed class DirectGets(
         {
             return await reads.AskInOrderAsync(streams, stream => LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ScanAsync(scan)));
         }
-        catch (Exception exception) when (!isFirst && DirectReads.IsAway(exception))
+        catch (Exception exception) when (!isFirst && exception.IsFailedCall())
         {
             return null;
         }

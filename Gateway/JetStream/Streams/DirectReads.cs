@@ -17,9 +17,6 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
 
     private uint _turn;
 
-    /// <summary>Whether a read has failed because its stream has no leader that can be reached.</summary>
-    public static bool IsAway(Exception exception) => exception is OrleansException or TimeoutException;
-
     /// <summary>The streams that answer under a name, the named one first; empty for none.</summary>
     public async ValueTask<StreamSettings[]> FindAsync(string name)
     {
@@ -37,7 +34,7 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
         {
             return await account.FindAsync(name) is { } origin && SettingsCodec.ConfigOf(origin).AllowDirect ? [origin, .. mirrors] : mirrors;
         }
-        catch (Exception exception) when (mirrors.Length > 0 && IsAway(exception))
+        catch (Exception exception) when (mirrors.Length > 0 && exception.IsFailedCall())
         {
             // The stream is not known here, and the metadata cannot be asked.
             return mirrors;
@@ -76,7 +73,7 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
                     return (stream, answer);
                 }
             }
-            catch (Exception exception) when (!isLast && IsAway(exception))
+            catch (Exception exception) when (!isLast && exception.IsFailedCall())
             {
                 // The next stream answers in its place.
             }

@@ -38,7 +38,7 @@ internal sealed class MirrorChecks(IGrainFactory grains, TimeProvider time)
         {
             return await stats.WaitAsync(Timeout, time);
         }
-        catch (Exception exception) when (DirectReads.IsAway(exception))
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return null;
         }

@@ -389,7 +389,7 @@ internal sealed partial class StreamRequests(
         {
             return await (account.ServerCount > 1 ? answer.WaitAsync(ListTimeout, time) : answer);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception) when (exception.IsFailedCall())
         {
             return null;
         }

@@ -203,7 +203,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     };
 
     /// <summary>Whether a failure is one that a store has now and then, and not a fault of this server.</summary>
-    private static bool IsOfStore(Exception exception) => exception is MqttException or OrleansException or TimeoutException;
+    private static bool IsOfStore(Exception exception) => exception.IsFailedCall() || exception is MqttException;
 
     private static string Describe(Exception exception) => IsOfStore(exception) ? exception.Message : exception.ToString();
 

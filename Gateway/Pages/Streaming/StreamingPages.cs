@@ -46,7 +46,7 @@ internal sealed class StreamingPages
         {
             await answer(context);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException && !context.Response.HasStarted)
+        catch (Exception exception) when (exception.IsFailedCall() && !context.Response.HasStarted)
         {
             // The silo is starting or stopping.
             await StreamingAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, "Streaming is not available");

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Logging;
@@ -26,13 +27,10 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
         // A stack trace helps with a fault of the program. Otherwise it only buries the line, so it is shown only with debug logging.
         // Libraries and other servers quote URLs as they were given.
         text = LoggedText.WithoutLogins(exception is null ? text
-            : (logLevel >= LogLevel.Error && !IsOutage(exception)) || writer.Options.Debug ? text + Environment.NewLine + exception
+            : (logLevel >= LogLevel.Error && !exception.IsFailedCall()) || writer.Options.Debug ? text + Environment.NewLine + exception
             : $"{text}: {ReasonOf(exception)}");
         writer.Write(level, text, writer.Options.IsJson ? JsonLine.FieldsOf(state) : null);
     }
-
-    /// <summary>Whether a call has failed because another server is late, stopping or gone.</summary>
-    private static bool IsOutage(Exception exception) => exception is OrleansException or TimeoutException;
 
     /// <summary>The first line of the message. Orleans puts whole stacks into some messages, and the whole call into that of a timeout.</summary>
     private static string ReasonOf(Exception exception) => exception is TimeoutException ? "no answer in time" : exception.Message.Split('\r', '\n')[0];

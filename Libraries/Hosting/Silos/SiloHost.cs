@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Sessions;
@@ -73,7 +74,7 @@ internal sealed partial class SiloHost(
 
     /// <summary>Whether a first start has failed because of the rest of the cluster, and not of this server.</summary>
     private bool IsPassing(Exception exception) =>
-        options.Peers is not null && exception.GetBaseException() is ReplicaUnavailableException or OrleansException or TimeoutException;
+        options.Peers is not null && exception.GetBaseException().IsFailedCall();
 
     private SiloLifetime Build() => new(onFatal => SiloContainer.Build(server, options, features, onFatal), time.GetTimestamp());
 
