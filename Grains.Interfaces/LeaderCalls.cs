@@ -35,10 +35,10 @@ public static class LeaderCalls
     /// <summary>
     /// Changes a stream by a call that must not run twice. A read goes first and waits out a change of leader, so that the change seldom meets one.
     /// </summary>
-    public static async Task<T> AtMostOnceAsync<T>(TimeProvider time, IStreamGrain stream, Func<IStreamGrain, Task<T>> change)
+    public static async Task<T> AtMostOnceAsync<T>(TimeProvider time, Func<IStreamGrain> stream, Func<IStreamGrain, Task<T>> change)
     {
-        await RetryAsync(time, () => stream.ReadAsync(new MessageQuery(Sequence: long.MaxValue)));
-        return await AtMostOnceAsync(time, () => change(stream));
+        await RetryAsync(time, () => stream().ReadAsync(new MessageQuery(Sequence: long.MaxValue)));
+        return await AtMostOnceAsync(time, () => change(stream()));
     }
 
     /// <inheritdoc cref="CallFailures.IsAbsence"/>

@@ -71,7 +71,10 @@ public sealed class JetStreamGateway : IDisposable
         };
         SuperCluster?.Publishes.ExpectAcks = _catalog.ExpectAcks;
         _open = account => new JetStreamApi(
-            account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
+            account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System)
+        {
+            RequestTimeout = streaming.RequestTimeout,
+        };
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);

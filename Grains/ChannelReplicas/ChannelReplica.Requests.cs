@@ -300,7 +300,7 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     }
 
     /// <summary>Whether an exception shows a fault of the program. A disk, a database or another server may be back at the next try.</summary>
-    internal static bool IsFault(Exception exception) => exception is not (IOException or OrleansException or TimeoutException or OperationCanceledException);
+    internal static bool IsFault(Exception exception) => !exception.IsFailedCall() && exception is not (IOException or OperationCanceledException);
 
     Task IChannelView.ProposeAsync(ChannelCommand command) => ProposeAsync(command);
 

@@ -15,6 +15,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.Api;
@@ -89,6 +90,9 @@ internal sealed partial class JetStreamApi
             ];
         }
     }
+
+    /// <inheritdoc cref="StreamingOptions.RequestTimeout"/>
+    public required TimeSpan RequestTimeout { get; init; }
 
     public StreamRequests Streams { get; }
 
@@ -245,6 +249,7 @@ internal sealed partial class JetStreamApi
     private async Task<ApiReply?> HandleHereAsync(ApiSubject request, ApiCall call, string replyTo)
     {
         var body = call.Body;
+        using var deadline = BeginDeadline(request.Operation);
         try
         {
             switch (request.Operation)
@@ -277,6 +282,15 @@ internal sealed partial class JetStreamApi
             return Fail(call, request.Operation, exception);
         }
     }
+
+    /// <summary>
+    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots and restores take as long as their streams need, and pulls and
+    /// direct gets are too frequent for a timer each.
+    /// </summary>
+    private RequestDeadline? BeginDeadline(ApiOperation operation) => Streams.Account.ServerCount > 1
+        && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
+        ? RequestDeadline.Begin(TimerRange.Fit(RequestTimeout), _time)
+        : null;
 
     private async Task SendSnapshotAsync(string stream, ApiCall call, string replyTo)
     {

@@ -137,8 +137,16 @@ internal sealed class MqttStream : IPubAckWriter
     /// <summary>Reads the messages after a sequence. If there are none, it waits some seconds for one.</summary>
     public async Task<StreamExcerpt> FollowAsync(ulong after)
     {
-        var excerpt = await AskAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: ""))) ?? throw Gone();
-        return excerpt with { Messages = Array.ConvertAll(excerpt.Messages, _stored.Open) };
+        try
+        {
+            var excerpt = await AskAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: ""))) ?? throw Gone();
+            return excerpt with { Messages = Array.ConvertAll(excerpt.Messages, _stored.Open) };
+        }
+        catch (TimeoutException)
+        {
+            // The call was lost, as with a silent server. The caller asks again: a failure would disconnect every device that waits here.
+            return new StreamExcerpt([], after, PendingCount: 0);
+        }
     }
 
     public async Task<StreamStats> InspectAsync(StreamQuestion question) => await AskAsync(() => Grain.InspectAsync(question)) ?? throw Gone();

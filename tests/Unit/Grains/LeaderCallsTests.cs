@@ -1,5 +1,8 @@
 using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
+using Bayou.Replication;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Grains;
@@ -39,6 +42,70 @@ public sealed class LeaderCallsTests
                 ? throw new LeaderMovedException()
                 : Task.FromResult(tries), TestContext.Current.CancellationToken));
     }
+
+    [Fact]
+    public async Task CallToASilentServer_IsRepeatedWhenTheServerIsDeclaredDead()
+    {
+        var (time, silent, tries) = (new FakeTimeProvider(), new TaskCompletionSource<int>(), 0);
+        var call = LeaderCalls.RetryAsync(
+            WithoutPauses(time), () => ++tries == 1 ? silent.Task : Task.FromResult(tries), TestContext.Current.CancellationToken);
+        time.Advance(CallTimes.Default.RetryTime + TimeSpan.FromSeconds(1));
+        silent.SetException(new SiloUnavailableException());
+        Assert.Equal(2, await call);
+    }
+
+    [Fact]
+    public async Task CallThatMustNotRunTwice_IsRepeatedOnlyWhileItIsNotDone()
+    {
+        var (time, tries) = (new FakeTimeProvider(), 0);
+        var call = LeaderCalls.AtMostOnceAsync(WithoutPauses(time), () => Task.FromException<int>(
+            ++tries < 3 ? new ReplicaUnavailableException { Reason = ReplicaUnavailability.NotLeader } : new SiloUnavailableException()));
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => call);
+        Assert.Equal(3, tries);
+    }
+
+    [Fact]
+    public async Task CallsOfOneRequest_ShareItsDeadline()
+    {
+        var (time, slow) = (new FakeTimeProvider(), new TaskCompletionSource<int>());
+        using var deadline = RequestDeadline.Begin(TimeSpan.FromSeconds(10), time);
+        var first = LeaderCalls.RetryAsync(time, () => slow.Task, CancellationToken.None);
+        time.Advance(TimeSpan.FromSeconds(9));
+        slow.SetResult(1);
+        await first;
+        var second = LeaderCalls.RetryAsync(time, static () => new TaskCompletionSource<int>().Task, CancellationToken.None);
+        Assert.False(second.IsCompleted);
+        time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<TimeoutException>(() => second);
+    }
+
+    [Fact]
+    public async Task WorkThatOutlivesItsRequest_HasNoDeadline()
+    {
+        var (time, slow) = (new FakeTimeProvider(), new TaskCompletionSource<int>());
+        Task<int> work;
+        using (RequestDeadline.Begin(TimeSpan.FromSeconds(1), time))
+        {
+            work = LeaderCalls.RetryAsync(time, () => slow.Task, CancellationToken.None);
+        }
+
+        time.Advance(TimeSpan.FromSeconds(2));
+        slow.SetResult(1);
+        Assert.Equal(1, await work);
+    }
+
+    [Fact]
+    public void Failures_HaveOneOutcomeEach() => Assert.Equal(
+        [CallOutcome.NotDone, CallOutcome.Unknown, CallOutcome.Unknown, CallOutcome.Unknown, CallOutcome.Refused, CallOutcome.Refused, null],
+        Array.ConvertAll<Exception, CallOutcome?>(
+            [
+                new GatewayTooBusyException(), new TimeoutException(), new LeaderMovedException(), new ReplicaUnavailableException(),
+                new LeaderMovedException { IsStopped = true }, new ReplicaUnavailableException { Reason = ReplicaUnavailability.NoQuorum },
+                new InvalidOperationException(),
+            ],
+            CallFailures.OutcomeOf));
+
+    private static TimeProvider WithoutPauses(TimeProvider time) => new CallTimes { FirstPause = TimeSpan.Zero }.AttachTo(time);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static async Task GiveUpAsync(Exception failure)

@@ -1,0 +1,73 @@
+using Bayou.Records.Retries;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Records;
+
+/// <summary>Pauses, awaited replies and the times of calls.</summary>
+public sealed class RetriesTests
+{
+    [Fact]
+    public void Pauses_GrowToTheLimitAndBeginAgain()
+    {
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1), new Random(1));
+        double[] nominal = [100, 200, 400, 800, 1000, 1000];
+        foreach (var longest in nominal)
+        {
+            Assert.InRange(backoff.Next().TotalMilliseconds, longest / 2, longest);
+        }
+
+        backoff.Reset();
+        Assert.InRange(backoff.Next().TotalMilliseconds, 50, 100);
+    }
+
+    [Fact]
+    public void PausesWithoutJitter_DoubleExactly()
+    {
+        var backoff = new Backoff(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5));
+        Assert.False(backoff.HasPaused);
+        Assert.Equal([1.0, 2, 4, 5, 5], Enumerable.Range(0, 5).Select(_ => backoff.Next().TotalSeconds));
+        Assert.True(backoff.HasPaused);
+    }
+
+    [Fact]
+    public async Task Reply_FindsItsRequestOnce()
+    {
+        var replies = new AwaitedReplies<int, string>();
+        using var first = replies.Expect(1);
+        using var second = replies.Expect(2);
+        Assert.Equal([true, false, false], [replies.Answer(2, "yes"), replies.Answer(2, "again"), replies.Answer(3, "unasked")]);
+        Assert.Equal("yes", await second.Reply);
+        Assert.False(first.Reply.IsCompleted);
+        replies.Fail(1, new IOException());
+        await Assert.ThrowsAsync<IOException>(() => first.Reply);
+    }
+
+    [Fact]
+    public async Task RepliesThatAreNotFinal_LeaveTheRequestWaiting()
+    {
+        var replies = new AwaitedReplies<int, string>();
+        using var request = replies.Expect(1, isFinal: static reply => reply.Length > 0);
+        Assert.Equal([false, true], [replies.Answer(1, ""), replies.Answer(1, "found")]);
+        Assert.Equal("found", await request.Reply);
+    }
+
+    [Fact]
+    public void RequestThatHasEnded_LeavesNothingBehind()
+    {
+        var replies = new AwaitedReplies<int, string>();
+        var request = replies.Expect(1);
+        request.Dispose();
+        Assert.Empty(replies.Keys);
+        Assert.False(replies.Answer(1, "late"));
+        Assert.True(request.Reply.IsCanceled);
+    }
+
+    [Fact]
+    public void Clock_CarriesTimesThatDifferFromTheDefaults()
+    {
+        var (time, times) = (new FakeTimeProvider(), new CallTimes { RetryTime = TimeSpan.FromSeconds(1) });
+        Assert.Same(time, new CallTimes().AttachTo(time));
+        Assert.Equal(times, CallTimes.Of(times.AttachTo(time)));
+    }
+}
