@@ -18,7 +18,7 @@ public static class CallFailures
         _ => null,
     };
 
-    /// <summary>Whether the cluster could not serve a call, whatever the outcome. That is to be expected now and then, and is no fault of the program.</summary>
+    /// <summary>Whether the cluster could not serve a call, whatever the outcome. That happens now and then, and is no fault of the program.</summary>
     public static bool IsFailedCall(this Exception exception) => OutcomeOf(exception) is not null;
 
     /// <summary>

@@ -34,7 +34,7 @@ public sealed record CallTimes
     /// <summary>The times of the server that has this clock.</summary>
     public static CallTimes Of(TimeProvider time) => time is Clock clock ? clock.Times : Default;
 
-    /// <summary>Returns a clock that carries these times. With the defaults it is the given one, since the runtime has faster timers for its own clock.</summary>
+    /// <summary>Returns a clock that carries these times. With the defaults it is the given one: the runtime has faster timers for its own.</summary>
     public TimeProvider AttachTo(TimeProvider time) => this == Of(time) ? time : new Clock(time, this);
 
     private sealed class Clock(TimeProvider time, CallTimes times) : TimeProvider

@@ -284,8 +284,8 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>
-    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots and restores take as long as their streams need, and pulls and
-    /// direct gets are too frequent for a timer each.
+    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots and restores take as long as their streams need, and pulls
+    /// and direct gets are too frequent for a timer each.
     /// </summary>
     private RequestDeadline? BeginDeadline(ApiOperation operation) => Streams.Account.ServerCount > 1
         && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
