@@ -68,8 +68,11 @@ internal sealed class InProcessGateway : IAsyncDisposable
             TimeProvider.System, NullLogger.Instance);
         new JetStreamApi(
             accounts.Global, catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), grains, channels,
-            new StoredMessages(RecordEncryption.None), new ApiCounts(),
-                _services.GetRequiredService<CurrentSettings>(), TimeProvider.System, NullLogger.Instance).Offer(service, InterestScope.OwnClients);
+            new StoredMessages(RecordEncryption.None), new ApiCounts(), _services.GetRequiredService<CurrentSettings>(), TimeProvider.System,
+            NullLogger.Instance)
+        {
+            RequestTimeout = new StreamingOptions().RequestTimeout,
+        }.Offer(service, InterestScope.OwnClients);
     }
 
     public SlowChannel Channel { get; } = new();
