@@ -23,7 +23,7 @@ internal sealed partial class AdministrationResponder(
         .ToDictionary(static type => type, type => ActivatorUtilities.CreateInstance(services, type));
 
     /// <summary>Whether an exception means that a part of the cluster, or the caller, is out of reach.</summary>
-    public static bool IsOutOfReach(Exception exception) => exception is OrleansException or TimeoutException or IOException or OperationCanceledException;
+    public static bool IsOutOfReach(Exception exception) => exception.IsFailedCall() || exception is IOException or OperationCanceledException;
 
     public Task<Answer> AnswerAsync(AdmittedRequest admitted) => admitted.Request is ActionBody body ? ActAsync(admitted, body.DryRun) : ReadAsync(admitted);
 
