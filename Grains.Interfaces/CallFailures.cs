@@ -10,10 +10,13 @@ public static class CallFailures
     {
         IFailedCall failed => failed.Outcome,
 
+        // A kind of rejection to Orleans, although the silo may have run the call before it died.
+        SiloUnavailableException => CallOutcome.Unknown,
+
         // Orleans has turned the message away before it reached a grain.
         OrleansMessageRejectionException or GatewayTooBusyException => CallOutcome.NotDone,
 
-        // This includes a silo that has died with the call, and the plain exception that Orleans throws for a failed placement or a failed write of state.
+        // This includes the plain exception that Orleans throws for a failed placement or a failed write of state.
         OrleansException or TimeoutException => CallOutcome.Unknown,
         _ => null,
     };
