@@ -98,13 +98,13 @@ public sealed class Destination
             Report("comes again, although its ack was stored before the backup", message);
         }
 
-        if (++claim.Arrivals == 1)
-        {
-            CheckOrder(message);
-        }
-        else
+        if (++claim.Arrivals > 1)
         {
             CheckRepeat(message, claim, isFlagged);
+        }
+        else if (!claim.MayBeOnlyCopy)
+        {
+            CheckOrder(message);
         }
 
         return message;
@@ -145,6 +145,7 @@ public sealed class Destination
                 IsExpected = claim.IsExpected && message.AcknowledgedAt <= backup.BegunAt && !(claim.FinishedAt <= backup.EndedAt)
                     && !(claim.ExcusedAt <= backup.EndedAt),
                 IsDoneInBackup = claim.AckStoredAt <= backup.BegunAt,
+                WasExcusedInOriginal = claim.ExcusedAt <= backup.EndedAt,
                 Sends = claim.Sends,
             };
             if (twin._claims[message].IsDoneInBackup)
@@ -209,6 +210,12 @@ public sealed class Destination
         public bool IsDoneInBackup { get; init; }
 
         public TimeSpan? ExcusedAt { get; set; }
+
+        /// <summary>Whether its original may be gone. The first to arrive may then be a copy, which has no place in the order.</summary>
+        public bool MayBeOnlyCopy => Sends > 1 && (ExcusedAt is not null || WasExcusedInOriginal);
+
+        /// <summary>Whether the destination that was backed up has excused it.</summary>
+        public bool WasExcusedInOriginal { get; init; }
 
         public bool IsOwed(Message message) => IsExpected && message.AcknowledgedAt is not null && ExcusedAt is null;
     }

@@ -77,6 +77,25 @@ public sealed class LedgerTests : IDisposable
         Assert.Equal(symptom, Symptoms.SingleOrDefault());
     }
 
+    [Theory]
+    [InlineData(false, "queue: out of order")]
+    [InlineData(true, null)]
+    public void Order_DoesNotBindTheCopyOfARemovedMessage(bool isRemoved, string? symptom)
+    {
+        var queue = Open(Promise.OnceInOrder);
+        var (first, second) = (Publish(queue), Publish(queue));
+        queue.AllowRepeat(first);
+        if (isRemoved)
+        {
+            queue.Excuse(first, "a purge");
+        }
+
+        queue.Receive(second.Payload, "");
+        queue.Receive(first.Payload, "");
+
+        Assert.Equal(symptom, Symptoms.SingleOrDefault());
+    }
+
     [Fact]
     public void ArrivalsThatDoNotBelongHere_AreFound()
     {
