@@ -220,6 +220,11 @@ internal sealed class ConsumerRequests(
     {
         var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
         var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
+        if (SizeRules.Check(request.Config, current) is { } tooLarge)
+        {
+            return tooLarge;
+        }
+
         var completed = request with { Config = ConsumerMetadataRules.Complete(request, current, stream.Name, policies) };
         if ((ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
             ?? await CheckMetadataAsync(request.Config, config, current, stream.Name) ?? await RequireLevelAsync(config)) is { } refusal)

@@ -38,6 +38,17 @@ public sealed class FoundTests(FoundTests.Server server) : IClassFixture<FoundTe
         Assert.True(consumer.GetProperty("paused").GetBoolean());
     }
 
+    [Fact]
+    public async Task SubjectThatFillsARequest_IsRefused()
+    {
+        var subject = _stream + Values.Repeat(".a", 500_000);
+        Assert.Equal(10052, await RefusalAsync("STREAM.CREATE." + _stream, $$"""{"name":"{{_stream}}","subjects":["{{subject}}"]}"""));
+
+        await CreateAsync("\"retention\":\"workqueue\"");
+        Assert.Equal(10012, await RefusalAsync(
+            $"CONSUMER.CREATE.{_stream}.c", $$$"""{"stream_name":"{{{_stream}}}","config":{"ack_policy":"explicit","filter_subject":"{{{subject}}}"}}"""));
+    }
+
     private Task<JsonElement> CreateAsync(string fields) =>
         server.Client.AskJetStreamAsync("STREAM.CREATE." + _stream, $$"""{"name":"{{_stream}}",{{fields}}}""");
 
