@@ -59,20 +59,18 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override void Complete(object? result)
     {
-        switch (result)
+        if (result is not (ulong or StoredBatch))
         {
-            case ulong firstSequence:
-                _applied.TrySetResult(new PublishResult(firstSequence, Error: null));
-                break;
-            case StoredBatch batch:
-                _applied.TrySetResult(new PublishResult(batch.FirstSequence, Error: null) { Verdicts = Open(VerdictCodec.Decode(batch.Verdicts.Span)) });
-                break;
-            default:
-                Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
-                return;
+            Fail(ReplicaUnavailableException.Ended(channel.Name.Described));
+            return;
         }
 
-        _attached?.Complete(result);
+        for (var proposal = this; proposal is not null; proposal = proposal._attached)
+        {
+            proposal._applied.TrySetResult(result is StoredBatch stored
+                ? new PublishResult(stored.FirstSequence, Error: null) { Verdicts = Open(VerdictCodec.Decode(stored.Verdicts.Span)) }
+                : new PublishResult((ulong)result, Error: null));
+        }
     }
 
     /// <summary>Decrypts the totals of a counter.</summary>
@@ -91,8 +89,11 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     public override void Fail(ReplicaUnavailableException reason)
     {
         var error = ErrorOf(reason);
-        _applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = !_isTaken && error == Refusals.LeadershipLost });
-        _attached?.Fail(reason);
+        for (var proposal = this; proposal is not null; proposal = proposal._attached)
+        {
+            var isUntaken = !proposal._isTaken && error == Refusals.LeadershipLost;
+            proposal._applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = isUntaken });
+        }
     }
 
     private string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
