@@ -9,7 +9,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
 /// Requests that apply to streams only: a second interface of the <see cref="IChannelGrain"/>, under the same key. No method here creates a channel; if there
-/// is none, the answer is null.
+/// is none, the answer is null. So it is for a call that names a group other than 0, if the channel of this name has another one by now.
 /// </summary>
 // Earlier versions have the class in another namespace. In a cluster with one of them, Orleans would see two candidates and choose neither.
 [DefaultGrainType("channel")]
@@ -33,7 +33,7 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Removes messages, and returns how many.</summary>
     [Alias("Purge")]
-    Task<ulong?> PurgeAsync(StreamPurge purge);
+    Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0);
 
     /// <summary>Removes one message; false if it does not exist. An erasure also removes every copy from the disk soon afterwards.</summary>
     [Alias("Remove")]
@@ -42,21 +42,22 @@ public interface IStreamGrain : IGrainWithStringKey
     /// <summary>
     /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> clients cannot publish to the stream.
     /// <paramref name="schedules"/> has the next times of those among them that are schedules and have fired.
+    /// False if a group is named, and its restore has ended.
     /// </summary>
     [Alias("Restore")]
-    Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null);
+    Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null, ulong group = 0);
 
     /// <summary>Sets the positions in other streams, after the messages of a backup.</summary>
     [Alias("RestoreSources")]
-    Task<bool?> RestoreSourcesAsync(SourceOffset[] sources);
+    Task<bool?> RestoreSourcesAsync(SourceOffset[] sources, ulong group = 0);
 
     /// <summary>Ends a restore. New messages follow the given last sequence, which gets the given time if the backup had no message for it.</summary>
     [Alias("EndRestore")]
-    Task<bool?> EndRestoreAsync(ulong last, long lastTime);
+    Task<bool?> EndRestoreAsync(ulong last, long lastTime, ulong group = 0);
 
     /// <summary>Ends the restore of a NATS Streaming channel in the same way, and adds its durables.</summary>
     [Alias("EndChannelRestore")]
-    Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables);
+    Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables, ulong group = 0);
 
     /// <summary>The durables of NATS Streaming clients, with client ids as they are within their account.</summary>
     [AlwaysInterleave, Alias("InspectDurables")]
@@ -71,7 +72,7 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Creates a consumer, or changes the one of this name, as far as <paramref name="intent"/> allows.</summary>
     [Alias("PutConsumer")]
-    Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent);
+    Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0);
 
     [Alias("DeleteConsumer")]
     Task<bool?> DeleteConsumerAsync(string name);

@@ -11,17 +11,23 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     [Alias("Create")]
     Task<StreamChange> CreateAsync(StreamSettings stream);
 
-    /// <summary>Says whether enough servers suit the replicas of a new stream, and creates nothing.</summary>
+    /// <summary>
+    /// Says whether enough servers suit the replicas of a stream, and changes nothing. For one that <paramref name="isNew"/>, also whether its name and
+    /// subjects are free and its account may have one more.
+    /// </summary>
     [Alias("Check")]
-    Task<StreamChange> CheckAsync(StreamSettings stream);
+    Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false);
 
-    /// <summary>Changes the settings of the stream of this name.</summary>
+    /// <summary>
+    /// Changes the settings of the stream of this name. A stream that a loader is filling is changed only by that <paramref name="loader"/>, which names the
+    /// group that it has created, or 0 if it does not know it.
+    /// </summary>
     [Alias("Update")]
-    Task<StreamChange> UpdateAsync(StreamSettings stream);
+    Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null);
 
-    /// <summary>Deletes a stream with all that it holds.</summary>
+    /// <summary>Deletes a stream with all that it holds. With a group other than 0, only if the stream has that group.</summary>
     [Alias("Delete")]
-    Task<StreamChange> DeleteAsync(string name);
+    Task<StreamChange> DeleteAsync(string name, ulong group = 0);
 
     /// <summary>The current settings of a stream, which may be a NATS Streaming channel; null if there is none.</summary>
     [Alias("Find")]
@@ -85,6 +91,9 @@ public sealed record StreamChange(
 {
     /// <summary>The tags of a placement that left too few servers.</summary>
     [Id(3)] public string[]? UnmetTags { get; init; }
+
+    /// <summary>In the answer to a creation, the group of <see cref="Stream"/>; 0 if that is gone already, and from an older server.</summary>
+    [Id(4)] public ulong Group { get; init; }
 }
 
 /// <summary>Whether a stream was changed.</summary>

@@ -29,20 +29,44 @@ public sealed partial class StreamsGrain(
 
     public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
-        if (await FindAsync(stream.Name) is { } existing)
+        var change = await FindAsync(stream.Name) is { } existing
+            ? new StreamChange(StreamOutcome.Exists, existing)
+            : await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
+        if (change is not { Outcome: StreamOutcome.Done or StreamOutcome.Exists, Stream: { } present })
+        {
+            return change;
+        }
+
+        // The metadata answer "done" to each of two requests that create the same name at once.
+        var hasLost = stream.IsCapturing && (present.Created, present.Phase) != (stream.Created, stream.Phase);
+        var placement = host.Registry.PlacementOf(new ChannelName(present.Channel));
+        return change with
+        {
+            Outcome = hasLost ? StreamOutcome.Exists : change.Outcome,
+            Group = placement is not null && (placement.Stream?.Version ?? 0) == present.Version ? placement.Group.Value : 0,
+        };
+    }
+
+    public async Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false)
+    {
+        if (isNew && await FindAsync(stream.Name) is { } existing)
         {
             return new StreamChange(StreamOutcome.Exists, existing);
         }
 
-        return await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
+        if (isNew && await host.CheckNewStreamAsync(stream) is { } refusal)
+        {
+            return new StreamChange(refusal.StreamOutcome, Find(refusal.Stream));
+        }
+
+        var needsTags = stream.Tags is not null && host.Services.Peers.Current.Silos.Count > 1;
+        return (needsTags ? await CheckTagsAsync(stream) : null) ?? new StreamChange(StreamOutcome.Done);
     }
 
-    public async Task<StreamChange> CheckAsync(StreamSettings stream) =>
-        (stream.Tags is null || host.Services.Peers.Current.Silos.Count == 1 ? null : await CheckTagsAsync(stream)) ?? new StreamChange(StreamOutcome.Done);
+    public Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null) =>
+        ChangeAsync(stream, changed => host.UpdateStreamAsync(changed, loader));
 
-    public Task<StreamChange> UpdateAsync(StreamSettings stream) => ChangeAsync(stream, host.UpdateStreamAsync);
-
-    public async Task<StreamChange> DeleteAsync(string name)
+    public async Task<StreamChange> DeleteAsync(string name, ulong group = 0)
     {
         if (await FindAsync(name) is not { } stream)
         {
@@ -50,7 +74,13 @@ public sealed partial class StreamsGrain(
         }
 
         var channel = new ChannelName(stream.Channel);
-        if (host.Registry.PlacementOf(channel) is { } placement)
+        var placement = host.Registry.PlacementOf(channel);
+        if (group != 0 && placement?.Group.Value != group)
+        {
+            return new StreamChange(StreamOutcome.NotFound);
+        }
+
+        if (placement is not null)
         {
             await ChannelDeletion.DeleteAsync(host, grains, channel, placement.Group);
         }

@@ -70,7 +70,7 @@ public sealed partial class ChannelGrain : IStreamGrain
             : excerpt;
     });
 
-    public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
+    public Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
@@ -84,8 +84,13 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) =>
         AskStreamAsync(async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
 
-    public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null) => AskStreamAsync(async channel =>
+    public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
+        if (group != 0 && channel.Mirror == MirrorStage.Finished)
+        {
+            return false;
+        }
+
         var copy = new StreamCopy(channel);
         await copy.BeginAsync();
 
@@ -107,15 +112,15 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (bool?)true;
     });
 
-    public Task<bool?> RestoreSourcesAsync(SourceOffset[] sources) => AskStreamAsync(async channel =>
+    public Task<bool?> RestoreSourcesAsync(SourceOffset[] sources, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
         await channel.LogSourcesAsync(stream => stream.Sources.Restore(sources));
         return (bool?)true;
     });
 
-    public Task<bool?> EndRestoreAsync(ulong last, long lastTime) => EndChannelRestoreAsync(last, lastTime, []);
+    public Task<bool?> EndRestoreAsync(ulong last, long lastTime, ulong group = 0) => EndChannelRestoreAsync(last, lastTime, [], group);
 
-    public Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables) => AskStreamAsync(async channel =>
+    public Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
         var copy = new StreamCopy(channel);
         await copy.BeginAsync();
@@ -138,7 +143,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<MirroredDurable[]?> InspectDurablesAsync() => ReadStreamAsync(async (channel, _) => (MirroredDurable[]?)await channel.QueryAsync(
         static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
 
-    public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
+    public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0) => AskGroupAsync(group, async channel =>
         consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Of(consumer)) is not { } obstacle
             ? await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel)
             : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
@@ -224,6 +229,10 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         return await read(channel, await channel.RequireNewestAsync());
     });
+
+    /// <summary>Runs a request that is meant for one group only, or with 0 for any; null if the channel has another.</summary>
+    private Task<T?> AskGroupAsync<T>(ulong group, Func<ChannelReplica, Task<T?>> ask) =>
+        AskStreamAsync(channel => group == 0 || channel.Group.Value == group ? ask(channel) : Task.FromResult<T?>(default));
 
     /// <summary>Runs a request on the channel's leader; null if there is no such channel.</summary>
     private Task<T?> AskStreamAsync<T>(Func<ChannelReplica, Task<T?>> ask, bool underLease = false) => LeadAsync(async () =>

@@ -52,33 +52,16 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         return changes;
     }
 
+    /// <summary>The refusal that the creation of a stream would meet for its name, its subjects or its account's limit; null for none.</summary>
+    public MetadataResult? Check(CreateChannel command) => AnswerWithoutCreating(command) is { StreamOutcome: not StreamOutcome.Done } refusal
+        ? refusal
+        : CheckAccountLimit(command, Math.Max(1, command.Replicas));
+
     public MetadataResult Create(CreateChannel command, IEnumerable<SiloNumber> silos)
     {
-        if (_channels.TryGetValue(command.Name, out var existing))
+        if (AnswerWithoutCreating(command) is { } answer)
         {
-            if (command.Stream is { } added && existing.Stream?.Name != added.Name)
-            {
-                return MetadataResult.Refused(StreamOutcome.SubjectsTaken, existing.Stream?.Name ?? StreamChannels.Of(command.Name));
-            }
-
-            return MetadataResult.Of(existing.Group);
-        }
-
-        if (_namesByFoldedName.TryGetValue(command.Name, out var other))
-        {
-            return command.Stream is null
-                ? MetadataResult.Refused(Refusals.CaseClash(command.Name, other))
-                : MetadataResult.Refused(StreamOutcome.CaseClash, _channels[other].Stream?.Name ?? StreamChannels.Of(other));
-        }
-
-        if (command.MaxChannels > 0 && _counts.GetValueOrDefault(ChannelKey.Parse(command.Name).Account) >= command.MaxChannels)
-        {
-            return MetadataResult.Refused(Refusals.TooManyChannels);
-        }
-
-        if (command.Stream is { } stream && WhoHas(stream) is { } owner)
-        {
-            return MetadataResult.Refused(StreamOutcome.SubjectsTaken, owner);
+            return answer;
         }
 
         var wanted = Math.Max(1, command.Replicas);
@@ -89,9 +72,9 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
             return MetadataResult.Refused(StreamOutcome.NoZones, string.Empty);
         }
 
-        if (command.MaxOfAccount > 0 && CountOfAccount(command, replicas.Length) >= command.MaxOfAccount)
+        if (CheckAccountLimit(command, replicas.Length) is { } refusal)
         {
-            return command.Stream is null ? MetadataResult.Refused(Refusals.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
+            return refusal;
         }
 
         var placement = new ChannelPlacement(new GroupId(_nextGroup++), replicas, replicas, wanted)
@@ -240,6 +223,49 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
                 Stream = channel.Stream is { } stream ? StreamCodec.ToSettings(stream, channel.Name, channel.WantedReplicas) : null,
             });
         }
+    }
+
+    /// <summary>The group of a channel that exists already, or a refusal for the name or the subjects; null if a new channel can have them.</summary>
+    private MetadataResult? AnswerWithoutCreating(CreateChannel command)
+    {
+        if (_channels.TryGetValue(command.Name, out var existing))
+        {
+            if (command.Stream is { } added && existing.Stream?.Name != added.Name)
+            {
+                return MetadataResult.Refused(StreamOutcome.SubjectsTaken, existing.Stream?.Name ?? StreamChannels.Of(command.Name));
+            }
+
+            return MetadataResult.Of(existing.Group);
+        }
+
+        if (_namesByFoldedName.TryGetValue(command.Name, out var other))
+        {
+            return command.Stream is null
+                ? MetadataResult.Refused(Refusals.CaseClash(command.Name, other))
+                : MetadataResult.Refused(StreamOutcome.CaseClash, _channels[other].Stream?.Name ?? StreamChannels.Of(other));
+        }
+
+        if (command.MaxChannels > 0 && _counts.GetValueOrDefault(ChannelKey.Parse(command.Name).Account) >= command.MaxChannels)
+        {
+            return MetadataResult.Refused(Refusals.TooManyChannels);
+        }
+
+        if (command.Stream is { } stream && WhoHas(stream) is { } owner)
+        {
+            return MetadataResult.Refused(StreamOutcome.SubjectsTaken, owner);
+        }
+
+        return null;
+    }
+
+    private MetadataResult? CheckAccountLimit(CreateChannel command, int replicas)
+    {
+        if (command.MaxOfAccount <= 0 || CountOfAccount(command, replicas) < command.MaxOfAccount)
+        {
+            return null;
+        }
+
+        return command.Stream is null ? MetadataResult.Refused(Refusals.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
     }
 
     /// <summary>

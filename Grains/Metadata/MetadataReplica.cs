@@ -124,18 +124,25 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     });
 
     /// <summary>Creates a stream with its channel; where there is a channel of that name, it stays as it is. Needs level 2.</summary>
-    internal Task<MetadataResult> CreateStreamAsync(StreamSettings stream, StorageQuota? quota = null) => ProposeAsync(new MetadataCommand
+    internal Task<MetadataResult> CreateStreamAsync(StreamSettings stream, StorageQuota? quota = null)
     {
-        CreateChannel = new CreateChannel
-        {
-            Name = StreamChannels.ChannelOf(stream),
-            Replicas = stream.Replicas,
-            Stream = StreamCodec.ToRecord(stream),
-            MaxOfAccount = quota?.MaxChannels ?? 0,
-            CountsAlike = quota is { IsOfTier: true },
-            Absent = { Avoided(stream.Replicas, stream.Tags) },
-        },
-    });
+        var command = CreationOf(stream, quota);
+        command.Absent.Add(Avoided(stream.Replicas, stream.Tags));
+        return ProposeAsync(new MetadataCommand { CreateChannel = command });
+    }
+
+    /// <inheritdoc cref="ChannelDirectory.Check"/>
+    internal Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream, StorageQuota? quota) =>
+        QueryAsync(machine => machine.Check(CreationOf(stream, quota)));
+
+    private static CreateChannel CreationOf(StreamSettings stream, StorageQuota? quota) => new()
+    {
+        Name = StreamChannels.ChannelOf(stream),
+        Replicas = stream.Replicas,
+        Stream = StreamCodec.ToRecord(stream),
+        MaxOfAccount = quota?.MaxChannels ?? 0,
+        CountsAlike = quota is { IsOfTier: true },
+    };
 
     /// <summary>Changes a stream's settings, but not its number of replicas.</summary>
     internal Task<MetadataResult> UpdateStreamAsync(StreamSettings stream) =>

@@ -171,6 +171,9 @@ public sealed class MetadataStateMachine
         }
     }
 
+    /// <inheritdoc cref="ChannelDirectory.Check"/>
+    internal MetadataResult? Check(CreateChannel command) => _channels.Check(command);
+
     /// <summary>The zones that the silos' tags with this prefix name.</summary>
     internal Zones ZonesBy(string prefix) => prefix.Length == 0 ? Zones.None : new Zones(prefix, silo => _silos.All.GetValueOrDefault(silo).Tags);
 

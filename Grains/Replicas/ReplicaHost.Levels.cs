@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
@@ -110,6 +111,13 @@ public sealed partial class ReplicaHost
         return Note(stream.Name, quota, await Metadata.CreateStreamAsync(stream, quota));
     }
 
+    /// <summary>The refusal that the creation of a stream would meet for its name, its subjects or its account's limit; null for none.</summary>
+    internal async Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream)
+    {
+        var quota = Quotas?.QuotaOf(stream.Name, stream.Replicas);
+        return await Metadata.CheckNewStreamAsync(stream, quota) is { } refusal ? Note(stream.Name, quota, refusal) : null;
+    }
+
     /// <inheritdoc cref="ReplicationOptions.ZoneTag"/>
     internal string ZoneTag => _services.Options.ZoneTag;
 
@@ -126,11 +134,22 @@ public sealed partial class ReplicaHost
         }
     }
 
-    /// <summary>Changes a stream's settings, including its number of replicas.</summary>
-    internal async Task<MetadataResult> UpdateStreamAsync(StreamSettings stream)
+    /// <summary>Changes a stream's settings, including its number of replicas. See <see cref="IStreamsGrain.UpdateAsync"/> for the loader.</summary>
+    internal async Task<MetadataResult> UpdateStreamAsync(StreamSettings stream, ulong? loader = null)
     {
         await Metadata.PassBarrierAsync();
         var placement = _channels.PlacementOf(new ChannelName(StreamChannels.ChannelOf(stream)));
+        if (loader > 0 && placement?.Group.Value != loader)
+        {
+            return MetadataResult.Refused(StreamOutcome.NotFound, string.Empty);
+        }
+
+        // A gateway refuses this itself, unless its catalog still has the stream that had the name before.
+        if (loader is null && placement?.Stream is { } loading && LoaderMark.IsAnyOn(loading))
+        {
+            return MetadataResult.Refused(Refusals.Restoring);
+        }
+
         if (placement is null || (Level < FormatLevels.Resizing && placement.Wanted == stream.Replicas))
         {
             return await Metadata.UpdateStreamAsync(stream);

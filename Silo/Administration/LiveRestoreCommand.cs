@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
+using Bayou.Grains.Restores;
 using Bayou.Records;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
@@ -66,7 +67,8 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         var chosen = folder is not null ? await _place.SelectAsync(parse, folder)
             : file is { CanSeek: true } ? _place.Select(parse, BackupFile.Open(file, Path.GetFileName(from)))
             : throw new IOException("The backup is checked before anything is changed, and so read twice. Save it to a file, and name that.");
-        var (missing, existing) = await chosen.CompareAsync(new RemoteBackupSource(client, cancellation));
+        var cluster = new RemoteBackupSource(client, cancellation);
+        var (missing, existing) = await chosen.CompareAsync(cluster);
         if (existing.Streams.Count > 0 && !parse.GetValue(_skip))
         {
             throw new IOException(
@@ -74,6 +76,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
                 + "Delete what is to be replaced, or add --skip-existing.");
         }
 
+        await SubjectConflicts.RequireNoneAsync(missing, cluster);
         await BackupPlace.RequireWholeAsync(missing);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         foreach (var stream in missing.Split())

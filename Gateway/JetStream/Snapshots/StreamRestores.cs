@@ -7,6 +7,7 @@ using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
@@ -15,7 +16,7 @@ namespace Bayou.Gateway.JetStream.Snapshots;
 
 /// <summary>
 /// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete, and counts against the limits from its first chunk on.
-/// The stream gets its subjects and all its automatic behaviour only after its messages are restored, so that no new message comes between them.
+/// A <see cref="StreamLoader"/> then fills the stream.
 /// </summary>
 internal sealed partial class StreamRestores(
     StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories, TimeProvider time, ILogger logger)
@@ -181,7 +182,15 @@ internal sealed partial class StreamRestores(
             not null => ApiErrors.StreamNameExistRestoreFailed,
             _ => _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources : null,
         };
-        return (request, config, error);
+        return (request, config, error ?? await CheckNewAsync(config));
+    }
+
+    /// <summary>Refuses before the upload what the loader would refuse after it. Only the backup says whether a channel's name is a subject too.</summary>
+    private async Task<ApiError?> CheckNewAsync(StreamConfig config)
+    {
+        var stream = SettingsCodec.ToSettings(config, channel: string.Empty, created: 0);
+        var mayBeChannel = config.Metadata?.ContainsKey(ChannelMetadataKeys.Channel) == true;
+        return ErrorOf(await streams.Account.CheckNewAsync(mayBeChannel ? stream with { Subjects = [] } : stream));
     }
 
     private async Task AnswerAsync(string subject, Restore restore, byte[] replyTo)
@@ -247,126 +256,83 @@ internal sealed partial class StreamRestores(
         var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
         var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
         {
-            FirstSequence = 0,
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
-        wanted = OwnWindow.Write(wanted, backup.Memory?.OwnWindow);
-        var created = await streams.Account.CreateAsync(wanted.ForRestore());
-        if (created is not { Outcome: StreamOutcome.Done, Stream: { } stream })
-        {
-            return created.Outcome == StreamOutcome.Exists ? ApiErrors.StreamNameExistRestoreFailed : StreamRequests.ErrorOf(created);
-        }
-
+        var end = EndOf(restore, backup);
+        var loader = new StreamLoader(streams.Account, grains, time, OwnWindow.Write(wanted, backup.Memory?.OwnWindow), Seal);
+        var isOpen = false;
         try
         {
-            await FillAsync(restore, backup, stream);
-            var completed = wanted.IsCapturing
-                ? await streams.FinishAsync(await streams.Account.UpdateAsync(wanted with { Channel = stream.Channel }))
-                : null;
-            if (completed is null)
+            var change = await loader.BeginAsync();
+            if (change.Outcome == StreamOutcome.Done)
             {
-                return null;
+                var gone = wanted.IsCapturing ? backup.ReadGoneIds().Where(id => id.Sequence <= end.LastSequence) : [];
+                var firings = (config.AllowSchedules ? backup.Memory?.Schedules ?? [] : []).ToLookup(static firing => firing.Sequence);
+                await loader.AppendAsync(backup.ReadMessages(restore.State.FirstSequence), gone, firings);
+                change = await loader.OpenAsync(end);
             }
 
-            await streams.Account.DeleteAsync(stream.Name);
-            return completed;
+            isOpen = change.Outcome == StreamOutcome.Done;
+            if (isOpen && loader.Comparison.Differences is [_, ..] differences)
+            {
+                LogDiffers(config.Name, string.Join(' ', differences));
+            }
+
+            return change is { Outcome: StreamOutcome.Done, Stream: not null } ? await streams.FinishAsync(change) : ErrorOf(change);
         }
-        catch
+        finally
         {
-            // A channel that has no restored messages yet is kept, because clients may have published to it meanwhile.
-            if (wanted.IsCapturing || restore.HasBegun)
+            if (!isOpen && await loader.AbortAsync())
             {
-                await streams.Account.DeleteAsync(stream.Name);
+                LogUndone(config.Name);
             }
-
-            throw;
         }
+
+        StoredMessage Seal(StoredMessage message) => end.LastSequence - message.Sequence <= MaxSpan
+            ? stored.Seal(message)
+            : throw new InvalidDataException($"the first and the last sequence are more than {MaxSpan} apart");
     }
 
-    private async Task FillAsync(Restore restore, StreamBackupReader backup, StreamSettings stream)
+    private static ApiError? ErrorOf(StreamChange change) => change.Outcome switch
     {
-        var grain = () => grains.GetStream(stream.Channel);
-        var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
+        StreamOutcome.Done => null,
+        StreamOutcome.Exists => ApiErrors.StreamNameExistRestoreFailed,
+        _ => StreamRequests.ErrorOf(change),
+    };
+
+    private LoadEnd EndOf(Restore restore, StreamBackupReader backup)
+    {
+        var last = Math.Max(restore.State.LastSequence, backup.LastSequence);
         if (last > StreamRules.MaxStartSequence)
         {
             throw new InvalidDataException($"the last sequence is above {StreamRules.MaxStartSequence}");
         }
 
-        // A mirror goes on after its last sequence, whether or not that message is still there.
-        var gone = !stream.IsCapturing ? [] : backup.ReadGoneIds().Where(id => id.Sequence <= last);
-        gone = restore.Config.Mirror is null ? gone : gone.Append(new GoneId(last, lastTime, []));
-        var firings = (restore.Config.AllowSchedules ? backup.Memory?.Schedules ?? [] : []).ToLookup(static firing => firing.Sequence);
-        var standIns = new StandIns();
-        foreach (var (messages, schedules) in RestoreSteps.Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone), firings))
+        return new LoadEnd(last, UnixTime.ToNanoseconds(restore.State.LastTime))
         {
-            if (last - messages[0].Sequence > MaxSpan)
-            {
-                throw new InvalidDataException($"the first and the last sequence are more than {MaxSpan} apart");
-            }
+            Sources = backup.Memory?.Sources ?? [],
+            Consumers = backup.Consumers.Select(saved => Resume(saved.Key, saved.Value)),
+            Durables = backup.Channel?.Durables ?? [],
+        };
 
-            StoredMessage[] part = [.. messages.Select(stored.Seal)];
-            await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part, schedules));
-            restore.HasBegun = true;
-        }
-
-        if (standIns.AreUsed)
-        {
-            await LeaderCalls.RetryAsync(time, () => grain().PurgeAsync(new StreamPurge(standIns.Subject)));
-        }
-
-        if (stream.IsCapturing && backup.Memory?.Sources is { Length: > 0 } sources)
-        {
-            // A released leader tells no memory, and takes none. The stream then goes on behind the newest message of each source, as it does there.
-            if (await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(WantsMemory: true))) is { Memory: null })
-            {
-                LogWithoutPositions(restore.Config.Name);
-            }
-            else
-            {
-                await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(sources));
-            }
-        }
-
-        if (backup.Channel is { } channel)
-        {
-            // A channel may retain only messages that a consumer has yet to read, so all consumers are restored before it starts to drop any.
-            await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
-            await LeaderCalls.RetryAsync(time, () => grain().EndChannelRestoreAsync(last, lastTime, channel.Durables));
-            return;
-        }
-
-        if (restore.Config.Mirror is null)
-        {
-            await LeaderCalls.RetryAsync(time, () => grain().EndRestoreAsync(last, lastTime));
-        }
-
-        await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
-    }
-
-    private async Task PutConsumersAsync(StreamBackupReader backup, StreamSettings stream, RetentionPolicy retention, ulong last)
-    {
-        foreach (var (name, consumer) in backup.Consumers)
+        ConsumerSettings Resume(string name, ArchivedConsumer consumer)
         {
             // nats-server saves its consumers after the messages, so that they can be ahead by mistake. Those of Bayou are ahead only where they wait there.
             var furthest = backup.Memory is null ? Math.Max(last, Math.Max(1, consumer.Config.StartSequence) - 1) : ulong.MaxValue;
-            var after = Math.Min(retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp, furthest);
-            var saved = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created));
-            var settings = saved.ForRestore(after, consumer.Position.Deliveries) with { IsVolatile = false };
-            var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
-            if (change is not { Outcome: ConsumerOutcome.Done })
-            {
-                var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
-                throw new InvalidDataException($"consumer {name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
-            }
+            var after = restore.Config.Retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp;
+            var saved = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(restore.Config.Name), UnixTime.ToNanoseconds(consumer.Created));
+            return LoadEnd.Resume(saved, Math.Min(after, furthest), consumer.Position.Deliveries) with { IsVolatile = false };
         }
     }
 
     [LoggerMessage(3204, LogLevel.Warning, "Restoring stream {Stream} failed")]
     private partial void LogNotRestored(Exception exception, string stream);
 
-    [LoggerMessage(3241, LogLevel.Warning,
-        "Stream {Stream} is restored without its positions in other streams, since its leader is of an older version: it may copy removed messages again")]
-    private partial void LogWithoutPositions(string stream);
+    [LoggerMessage(3241, LogLevel.Warning, "Stream {Stream} is restored, and differs from its backup. {Differences}")]
+    private partial void LogDiffers(string stream, string differences);
+
+    [LoggerMessage(3297, LogLevel.Warning, "A restore has failed, and its unfinished stream {Stream} is deleted")]
+    private partial void LogUndone(string stream);
 
     /// <summary>A backup that is being received or restored.</summary>
     private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Quota, Stream File)
@@ -387,8 +353,5 @@ internal sealed partial class StreamRestores(
 
         /// <summary>Whether it takes no more chunks, because it is complete or abandoned.</summary>
         public bool IsClosed { get; set; }
-
-        /// <summary>Whether restored messages are in the new stream or channel, which then takes no others until the restore is complete.</summary>
-        public bool HasBegun { get; set; }
     }
 }

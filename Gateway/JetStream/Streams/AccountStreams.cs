@@ -5,6 +5,7 @@ using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 
@@ -14,7 +15,7 @@ namespace Bayou.Gateway.JetStream.Streams;
 /// The streams of one account, under the names that its clients use. The cluster's names have the account in front, and so has every
 /// <see cref="StreamSettings.Channel"/>.
 /// </summary>
-internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time)
+internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time) : ILoadTarget
 {
     /// <summary>How long pulls and direct gets go by the last look for a channel's view.</summary>
     private static readonly TimeSpan ViewLife = TimeSpan.FromSeconds(1);
@@ -184,29 +185,53 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async Task<long> SumAllAsync() => (await Task.WhenAll(catalog.Accounts.Select(grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync)))
         .SelectMany(static usages => usages).Where(static usage => !usage.IsInMemory).Sum(static usage => usage.Bytes);
 
+    public async Task<StreamChange> CheckNewAsync(StreamSettings stream)
+    {
+        stream = WithKeys(stream);
+        if (SuperCluster is not null && catalog.Find(stream.Name) is null && await IsOneTooManyAsync(stream))
+        {
+            return new StreamChange(StreamOutcome.TooMany);
+        }
+
+        // Older servers have no such call. With them the refusal comes when the stream is created or opened.
+        return catalog.KnownLevel < FormatLevels.SuperClusters
+            ? new StreamChange(StreamOutcome.Done)
+            : Shown(await LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(stream, isNew: true)));
+    }
+
     /// <summary>Creates a stream. If it names a channel for NATS Streaming clients, that channel is in the same account.</summary>
     public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
-        stream = stream with { Name = KeyOf(stream.Name), Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel };
+        stream = WithKeys(stream);
         var create = () => LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream));
         return Shown(SuperCluster is not { } cluster || catalog.Find(stream.Name) is not null ? await create()
             : await IsOneTooManyAsync(stream) ? new StreamChange(StreamOutcome.TooMany)
             : await cluster.Names.ChangeAsync(stream, current: null, create));
     }
 
-    public async Task<StreamChange> UpdateAsync(StreamSettings stream)
+    public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null)
     {
         stream = stream with { Name = KeyOf(stream.Name) };
-        var update = () => Streams.UpdateAsync(stream);
+        var update = () => Streams.UpdateAsync(stream, loader);
         return Shown(await (SuperCluster?.Names.ChangeAsync(stream, catalog.Find(stream.Name), update) ?? update()));
     }
 
-    public async Task<StreamChange> DeleteAsync(string name)
+    public async Task<StreamChange> DeleteAsync(string name, ulong group = 0)
     {
-        var change = await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
-        await (SuperCluster is { } cluster && !DirectoryEntry.IsRegional(name) ? cluster.Directory.AnnounceAsync() : Task.CompletedTask);
+        var change = await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name), group));
+        if (SuperCluster is { } cluster && !DirectoryEntry.IsRegional(name))
+        {
+            await cluster.Directory.AnnounceAsync();
+        }
+
         return change;
     }
+
+    ValueTask<StreamSettings?> ILoadTarget.FindAsync(string name) => new(AskAsync(name));
+
+    Task<StreamChange> ILoadTarget.UpdateAsync(StreamSettings stream, ulong group) => UpdateAsync(stream, group);
+
+    Task<StreamChange> ILoadTarget.DeleteAsync(StreamSettings stream, ulong group) => DeleteAsync(stream.Name, group);
 
     /// <summary>Makes sure that every server knows the features of current clients; returns the error if one does not.</summary>
     public Task<ApiError?> RequireCurrentLevelAsync() => RequireLevelAsync(FormatLevels.CurrentJetStream);
@@ -254,6 +279,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
         return isTooMany;
     }
+
+    private StreamSettings WithKeys(StreamSettings stream) =>
+        stream with { Name = KeyOf(stream.Name), Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel };
 
     private async Task<StreamSettings?> AskAsync(string name) =>
         ChannelKey.IsName(name) ? ShownIfServed(await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(KeyOf(name)))) : null;

@@ -113,6 +113,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>Whether no server of the cluster is known to be older than a format level, as of a second ago. Any thread.</summary>
     public bool IsKnownToAll(int level) => _knownLevel == 0 || _knownLevel >= level;
 
+    /// <inheritdoc cref="CatalogUpdate.KnownLevel"/>
+    public int KnownLevel => _knownLevel;
+
     /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
     public async Task FollowAsync()
     {

@@ -92,6 +92,16 @@ public static class Snapshots
         uploaded?.Invoke();
         answer = new ApiAnswer(await nats.RequestAsync(subject, [], timeout: 3 * ChunkTimeout));
         world.Ledger.Count($"snapshots: {(answer.IsSuccess ? "restored" : "not restored")}");
+
+        // Messages grow under a new key. If the stream would drop some for that, the refusal names the limit that it needs.
+        if ($"{answer["error"]?["description"]}".Split("Restore it with a max_bytes of ") is [_, var rest])
+        {
+            var raised = snapshot.Config.DeepClone().AsObject();
+            raised["max_bytes"] = long.Parse(rest.Split(' ')[0], provider: null);
+            world.Ledger.Count("snapshots: restored again with a higher max_bytes");
+            return await client.RestoreAsync(snapshot with { Config = raised }, transfer);
+        }
+
         return answer;
     }
 }

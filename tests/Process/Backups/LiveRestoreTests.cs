@@ -1,0 +1,87 @@
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Backups;
+
+/// <summary>What a restore into a running server checks before it begins, and compares before it reports success.</summary>
+[Trait("Stage", "extended")]
+public sealed class LiveRestoreTests
+{
+    private const int Count = 50;
+
+    [Fact]
+    public async Task Full_stream_loses_no_message_on_its_way_under_a_key()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await using var plain = await StartAsync(directory.File("plain"));
+        await using var before = await NatsConnection.ConnectAsync(plain.Port);
+
+        // Each message counts 30 bytes beside its subject and payload.
+        await before.AskJetStreamAsync("STREAM.CREATE.S", $$"""{"name":"S","max_bytes":{{Count * 131}}}""");
+        for (var i = 0; i < Count; i++)
+        {
+            await before.RequestAsync("S", new byte[100]);
+        }
+
+        await plain.AdministerAsync($"backup {file}");
+        var snapshots = await new Inventory(before, "").SaveStreamsAsync();
+
+        // A new store takes the messages as they are.
+        string[] key = ["-encryption_key", "new"];
+        await Programs.RunAsync([ServerProgram.Path, "restore", "--from", file, "-dir", directory.File("keyed"), .. key]);
+        await using var keyed = await StartAsync(directory.File("keyed"), key);
+        await using var nats = await NatsConnection.ConnectAsync(keyed.Port);
+        Assert.Equal(Count, (await DescribeAsync(nats)).GetProperty("state").GetProperty("messages").GetInt32());
+
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        var output = await keyed.AdministerAsync($"restore --from {file}");
+        var restored = await DescribeAsync(nats);
+        var needed = restored.GetProperty("state").GetProperty("bytes").GetInt64();
+        Assert.Equal(Count, restored.GetProperty("state").GetProperty("messages").GetInt32());
+        Assert.Equal(needed, restored.GetProperty("config").GetProperty("max_bytes").GetInt64());
+        Assert.Contains($"max_bytes is raised from {Count * 131} to {needed}", output, StringComparison.Ordinal);
+
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []));
+        Assert.Contains($"max_bytes of {needed} or more", refusal.Message, StringComparison.Ordinal);
+        snapshots[0].Request["config"]!["max_bytes"] = needed;
+        await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
+        Assert.Equal(Count, (await DescribeAsync(nats)).GetProperty("state").GetProperty("messages").GetInt32());
+    }
+
+    [Fact]
+    public async Task Subjects_and_the_limit_of_streams_are_checked_before_any_message_is_sent()
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, configuration) = (directory.File("backup"), directory.File("server.conf"));
+        await File.WriteAllTextAsync(
+            configuration,
+            "accounts { A { jetstream { max_streams: 2 }, users: [ { user: a, password: a } ] } }",
+            TestContext.Current.CancellationToken);
+        await using var server = await StartAsync(directory.File("data"), "-c", configuration);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port, user: "a");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.one"]}""");
+        await server.AdministerAsync($"backup {file}");
+        var request = (await new Inventory(nats, "a").SaveStreamsAsync())[0].Request.ToJsonString();
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+
+        await nats.AskJetStreamAsync("STREAM.CREATE.RIVAL", """{"name":"RIVAL","subjects":["s.*"]}""");
+        Assert.Contains("A/RIVAL has subjects of", await server.AdministerAsync($"restore --from {file} --dry-run", exitCode: 1), StringComparison.Ordinal);
+        Assert.Contains("10065", await RefuseAsync(), StringComparison.Ordinal);
+
+        await nats.AskJetStreamAsync("STREAM.UPDATE.RIVAL", """{"name":"RIVAL"}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.SECOND", """{"name":"SECOND"}""");
+        Assert.Contains("10027", await RefuseAsync(), StringComparison.Ordinal);
+
+        async Task<string> RefuseAsync() =>
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => nats.AskJetStreamAsync("STREAM.RESTORE.S", request))).Message;
+    }
+
+    private static Task<JsonElement> DescribeAsync(NatsConnection nats) => nats.AskJetStreamAsync("STREAM.INFO.S");
+
+    private static Task<ServerProcess> StartAsync(string data, params string[] flags) =>
+        ServerProcess.StartAsync(new ServerLaunch { Directory = data, Flags = ["-js", .. flags] });
+}
