@@ -1,9 +1,9 @@
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// Headers and subjects that only the server may write; docs/reference/compatibility.md has the list. From a client it must mean nothing, also after the
-/// message has gone through a copy or a backup. So headers in which a stream keeps its own state are dropped, and a message that looks like an advisory, a
-/// republished message or a dead letter is marked as a client's.
+/// Headers and subjects that only the server may write; docs/reference/compatibility.md has the list. From a client they must have no effect, even after a copy
+/// or a backup. So headers in which a stream keeps its own state are dropped, and a message that looks like an advisory, a republished message or a dead letter
+/// is marked as a client's.
 /// </summary>
 public static class ReservedHeaders
 {
@@ -31,7 +31,7 @@ public static class ReservedHeaders
         return HeaderBlock.Rewrite(headers, HeaderBlock.Line(Mark, isImitation ? "client"u8 : []), StateHeaders);
     }
 
-    /// <summary>A block as its publisher sent it, before a service import added who that is; empty if nothing else is in it.</summary>
+    /// <summary>Removes the header in which a service import has named the requester; empty if no other header is left.</summary>
     public static byte[] WithoutRequester(ReadOnlySpan<byte> headers) =>
         HeaderBlock.Rewrite(headers, "", "Nats-Request-Info:") is var rest && rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
 

@@ -5,8 +5,8 @@ using System.Text.Encodings.Web;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// The header <c>Bayou-Sender: {"kind":"client","account":"shop","user":"till"}</c> of one connection. Readers trust it, so no way into a stream lets one
-/// through that the server has not written. That holds for streams without the header too, since others can copy from them. Any thread.
+/// The header <c>Bayou-Sender: {"kind":"client","account":"shop","user":"till"}</c> of one connection. Readers trust it, so every path into a stream removes
+/// one that the server has not written. That also holds for streams that do not use the header, since others can copy from them. Any thread.
 /// </summary>
 /// <param name="kind">The kind of connection.</param>
 /// <param name="account">Its account; null for one that carries many.</param>

@@ -1,6 +1,8 @@
 namespace Bayou.Grains.Interfaces.Streams;
 
-/// <summary>Limits how often the set-aside messages of one stream are announced. An advisory may itself be set aside, and that must end. Any thread.</summary>
+/// <summary>
+/// Limits how often the set-aside messages of one stream are announced. An advisory may itself be set aside, which would otherwise loop. Any thread.
+/// </summary>
 public sealed class SetAsideLimit
 {
     private const int MaxPerMinute = 60;

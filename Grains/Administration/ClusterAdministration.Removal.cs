@@ -51,12 +51,12 @@ public sealed partial class ClusterAdministration
             };
     }
 
-    /// <summary>Only one server leaves at a time. If the one before is lost too, it goes at once, without waiting for new copies.</summary>
+    /// <summary>Only one server leaves at a time. If the previous one is lost too, it is removed at once, without waiting for new replicas.</summary>
     private async Task<AdminResult> MakeWayAsync(string node, ClusterView known, ClusterSummary summary)
     {
         foreach (var silo in known.Metadata.Silos.Leaving.Where(silo => !known.IsAlive(silo) && known.NameOf(silo) != node))
         {
-            // What only that server has stays until the operator asks for its removal again, and is warned.
+            // Data that only that server has is kept until the operator, who is warned, asks for the removal again.
             var kept = RemovalCheck.LossesOf(silo, known.Metadata, known, summary).Emptied;
             await GiveUpAsync(silo, new([], [.. known.Metadata.Channels.Keys.Except(kept)], []));
             var deadline = host.Services.Now + TurnTimeout.Ticks;
@@ -69,7 +69,7 @@ public sealed partial class ClusterAdministration
         return new AdminResult { Outcome = AdminOutcome.Done, Message = "" };
     }
 
-    /// <summary>Takes the replicas of a lost silo out of the metadata, where their groups cannot report that they are rid of them.</summary>
+    /// <summary>Removes a lost silo's replicas from the metadata, for groups that cannot report the removal themselves.</summary>
     private async Task GiveUpAsync(SiloNumber silo, RemovalCheck.Losses losses)
     {
         losses.Warnings.ForEach(LogLoss);

@@ -81,7 +81,7 @@ internal sealed class ClusterSummarizer
     {
         var leader = _leaders.GetValueOrDefault(group);
 
-        // Without a leader, the replica that is furthest knows best who votes. One that has got nothing yet knows only the founders.
+        // Without a leader, the replica with the longest log knows the voters best. An empty one knows only the founders.
         var witness = leader ?? voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica)).Select(replica => _known.Find(group, replica))
             .Where(stats => stats is { Voters.Count: > 0 }).MaxBy(stats => stats!.AppliedIndex);
         var current = witness?.Voters ?? [.. voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica))];

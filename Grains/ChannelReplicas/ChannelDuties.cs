@@ -7,8 +7,8 @@ using Bayou.Grains.Streams;
 namespace Bayou.Grains.ChannelReplicas;
 
 /// <summary>
-/// The work that only a channel's leader does, and for which no client asks. A channel that has some gets a leader after a start and after the loss of one; any
-/// other sleeps until its next request. Pure: the time, in Unix nanoseconds, is an argument.
+/// The background work of a channel's leader, which no client request triggers. A channel with such work elects a leader after a start and after losing one;
+/// any other sleeps until its next request. Pure: the time, in Unix nanoseconds, is an argument.
 /// </summary>
 internal static class ChannelDuties
 {
@@ -40,7 +40,7 @@ internal static class ChannelDuties
     private static bool MayGiveUp(SubscriptionState state) =>
         state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 };
 
-    /// <summary>Whether messages may fall due by time, or a leader was lost before it had removed those that are too many, or acknowledged.</summary>
+    /// <summary>Whether messages may expire by time, or a lost leader may have left messages that are over a limit or acknowledged.</summary>
     private static bool MayRemove(ChannelStateMachine machine, StreamSettings? stream, ChannelLimits limits, Retention retention) =>
         limits.MaxAge > TimeSpan.Zero
         || stream is { AllowsTtl: true } or { AllowsSchedules: true }

@@ -299,7 +299,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>On the group's worker: applies new stream settings, and wakes a group that needs other members, or a leader because of them.</summary>
+    /// <summary>On the group's worker: applies new stream settings, and wakes the group if it now needs other members or a leader.</summary>
     private void Attend(ReplicaWorker worker, ChannelPlacement placement)
     {
         if (placement.Stream is { } stream && Find(placement.Group) is { } channel)
@@ -376,7 +376,7 @@ internal sealed class ChannelRegistry(
         channel.Ending.Ended = reports.Delete;
         _byGroup[placement.Group] = channel;
 
-        // At a start the log of the metadata opens a deleted channel again, on another worker than its successor and perhaps later.
+        // At a start, replaying the metadata's log reopens a deleted channel, on another worker than its successor and perhaps after it.
         _byName.AddOrUpdate(name, channel, (_, other) => other.Group.Value > group.Value ? other : channel);
         worker.Add(channel.Replica);
         SignalChange();

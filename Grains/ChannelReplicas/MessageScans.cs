@@ -98,7 +98,7 @@ internal static class MessageScans
             }
         });
 
-        // Some of the messages may only have been proposed. Under another leader their sequences could have gone to others.
+        // Some of the messages may be proposed but not committed. Another leader could have given their sequences to other messages.
         await ReachAsync(channel, last);
         return read is not null && await channel.QueryStreamAsync(stream => stream == tail) ? read : throw NotReadable();
     }

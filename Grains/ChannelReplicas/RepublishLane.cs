@@ -4,8 +4,8 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.ChannelReplicas;
 
 /// <summary>
-/// The way from the workers to one republisher. A stream always takes the same lane, whatever its settings and its leader, which keeps its order. Any thread
-/// may add, and never blocks; one reader.
+/// The queue from the workers to one republisher. A stream always uses the same lane, whatever its settings and its leader, which keeps its order. Any thread
+/// may add without blocking; one reader.
 /// </summary>
 /// <param name="maxBytes">Content that waiting batches may hold. Further ones are read from their channels.</param>
 /// <param name="maxMessages">Messages that may wait. Further ones are set aside.</param>

@@ -364,7 +364,7 @@ public sealed class ChannelStateMachine
         return UnsafeByteOperations.UnsafeWrap(written.WrittenMemory);
     }
 
-    /// <summary>Remembers a batch in order to recognise a retry. Batches without an producer are never sent again, and so are skipped.</summary>
+    /// <summary>Remembers a batch in order to recognise a retry. Batches without a producer are never sent again, and so are skipped.</summary>
     private void Remember(in RecordBatch batch)
     {
         if (batch.ProducerId == 0)

@@ -91,7 +91,7 @@ internal sealed partial class ChannelConsumers(
     {
         if (await FindAsync(settings.Name) is { } existing)
         {
-            // Messages that were held are pending in the log, where only an ordered consumer tells them from delivered ones.
+            // Held messages are pending in the log, and only a consumer that orders by key can tell them from delivered ones.
             settings = settings.OrderBy.Length == 0 && existing.Settings.OrderBy.Length > 0
                 ? settings with { OrderBy = ConsumerSettings.NoLongerOrdered }
                 : settings;
@@ -212,7 +212,7 @@ internal sealed partial class ChannelConsumers(
             : new ConsumerChange(ConsumerOutcome.Done);
     }
 
-    /// <summary>Moves the consumers that a purge concerns to what it has left, so that their lag is right although none has pulled since.</summary>
+    /// <summary>Moves the consumers that a purge affects to the first remaining message, so that their lag is right before their next pull.</summary>
     /// <param name="subject">The subjects that were purged.</param>
     /// <param name="purgedTo">The sequence up to which no message of these subjects is left.</param>
     public async Task PassPurgedAsync(string subject, ulong purgedTo)
@@ -280,7 +280,7 @@ internal sealed partial class ChannelConsumers(
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
     }
 
-    /// <summary>Starts a consumer's delivery. It insists for as long as this silo leads: no other leader would come, and no client need ask.</summary>
+    /// <summary>Starts a consumer's delivery, and retries for as long as this silo leads, since nothing else would start it.</summary>
     private async Task ResumeAsync(string name)
     {
         while (!_isOver)

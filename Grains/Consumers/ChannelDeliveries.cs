@@ -147,7 +147,7 @@ internal sealed partial class ChannelDeliveries(
         return await executor.RunAsync(() => Task.FromResult(new SubscriptionDelivery(id, channel, state, ways, letters, executor, services.Time, onFailed)));
     }
 
-    /// <summary>Made here, since a closure of <see cref="OpenAsync"/> would keep the first state of the subscription alive.</summary>
+    /// <summary>A method of its own, since a closure in <see cref="OpenAsync"/> would keep the subscription's first state alive.</summary>
     private Action<Exception> FailureOf(SubscriptionId subscription) => exception => Fail(exception, subscription);
 
     /// <summary>Ends the deliveries although no other silo takes over; completes when all accepted acks are in the log. Any thread.</summary>

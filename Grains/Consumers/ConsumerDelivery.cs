@@ -137,8 +137,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         Math.Min(Math.Min(_resumesAt, LooksForRoomAt), Math.Min(_group.PinEndsAt(Settings), LooksForBlockersAt)));
 
     /// <summary>
-    /// When a consumer without room checks whether the stream's limits have taken a pending message. With a filter it is woken only by its own subjects, and
-    /// messages of others can push that one out.
+    /// When a consumer without room next checks whether the stream's limits have removed a pending message. A filtered consumer is woken only by its own
+    /// subjects, but messages on others can displace that message.
     /// </summary>
     private long LooksForRoomAt => HasIndex && !_plan.HasRoom && _receivers.Count > 0 ? _lastUse + TidyPause : Never;
 
@@ -212,8 +212,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         var isSure = !order.HasToWait && Channel.HoldsLease;
         if (!order.HasToWait && !isSure && _receivers.Count > 0)
         {
-            // Whether it may wait behind the others depends on the messages that are left, which only a sure leader knows. A slow confirmation leaves no
-            // lease, but it has shown that nothing was stored elsewhere before the request came.
+            // Whether the request may queue behind the others depends on the remaining messages, which only a confirmed leader knows. A slow confirmation gives
+            // no lease, but it proves that nothing was stored elsewhere before the request came.
             await Channel.ConfirmLeadingAsync();
             RequireRunning();
             isSure = true;
@@ -316,8 +316,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             _isHeld = true;
             await Progress!.EndAsync();
 
-            // What a reset skips in a work queue stays there, and so does all before a sequence that is yet to come. In this order that holds even if the
-            // leader is lost between two entries.
+            // Messages that a reset skips in a work queue must stay, as must all before a future start sequence. This order of the entries ensures that even if
+            // the leader is lost between them.
             var keepsSkipped = Channel.Stream?.Retention == StreamRetention.WorkQueue || after > Channel.LastSequence;
             await MarkPassedAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
@@ -635,7 +635,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return !HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes);
     }
 
-    /// <summary>The same for a message that is read, with its count of deliveries and the number of other messages that wait for their keys.</summary>
+    /// <summary>Delivers a message that is already read, with its count of deliveries and the number of other messages that wait for their keys.</summary>
     private bool TryWrite(in Record record, uint deliveries, ulong waiting, long now, ref int bytes)
     {
         var sequence = record.Sequence;

@@ -25,7 +25,7 @@ internal static class OwnWindow
         ? stream with { Config = [.. stream.Config.AsSpan(..^1), .. value ? Yes : No] }
         : stream;
 
-    /// <summary>The same for an update, which makes a window the owner's by changing it.</summary>
+    /// <summary>Adds the field after an update. An update that changes the window makes it the owner's own.</summary>
     public static StreamSettings Update(StreamSettings former, StreamSettings changed, JetStreamLimits limits) =>
         Write(changed, changed.DuplicateWindow != former.DuplicateWindow || IsOf(former, limits));
 

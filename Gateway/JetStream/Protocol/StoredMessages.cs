@@ -48,7 +48,7 @@ internal sealed partial class StoredMessages(RecordEncryption encryption, ILogge
     /// <summary>Takes in a message of a backup or another system: marks its sender as unverified, and encrypts it if the store is encrypted.</summary>
     public StoredMessage Seal(StoredMessage message) => encryption.Seal(SenderHeader.Distrust(message));
 
-    /// <summary>Whether a payload was decrypted. The first that was not is logged: the cause is this process's key, and the same for all.</summary>
+    /// <summary>Whether a payload was decrypted. Only the first failure is logged, since all have the same cause: this process's key.</summary>
     public bool CanRead(in StoredPayloads.Payload payload)
     {
         if (!payload.IsReadable && logger is not null && !Interlocked.Exchange(ref _hasReported, true))

@@ -192,7 +192,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchQuota room)
         return null;
     }
 
-    /// <summary>Sends the messages that have waited, until the answer to one is awaited again.</summary>
+    /// <summary>Sends the held messages, up to the next one whose answer must be awaited.</summary>
     private void Release(Batch batch)
     {
         while (batch is { Awaited: 0, Held.Count: > 0 })

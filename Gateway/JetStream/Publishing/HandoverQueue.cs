@@ -3,7 +3,7 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.JetStream.Publishing;
 
-/// <summary>The way of a stream's publishes, or of its acks, after they were held. Called off the sender's read loop too.</summary>
+/// <summary>Receives a stream's publishes or acks after they were held. May be called outside the sender's read loop.</summary>
 internal interface IHeldReceiver
 {
     /// <summary>Handles a message of a stream that stays in this cluster.</summary>
@@ -71,7 +71,7 @@ internal sealed class HandoverQueue
         Left,
     }
 
-    /// <summary>Whether the calling thread is handing on what was held, and so is no connection's read loop.</summary>
+    /// <summary>Whether the calling thread is releasing the held messages, and so is not a connection's read loop.</summary>
     public bool IsEndingHere => _endingThread == Environment.CurrentManagedThreadId;
 
     /// <summary>Keeps a message, or passes it on if the stream has left. False if the stream has stayed, and the message goes its usual way.</summary>

@@ -28,8 +28,8 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     public bool IsOutbox { get; } = ForwardOptions.IsOutbox(config.Name);
 
     /// <summary>
-    /// Gives a message the form in which an outbox takes it; false if it has that. Only the subject that it was published on can be forwarded. The headers
-    /// that an imported message has for a stream were meant for one of its own account, and its publisher would not hear of their refusal.
+    /// Adapts a message for an outbox; false if it needs no change. Only the subject that it was published on can be forwarded. An imported message loses its
+    /// headers for streams: they were meant for its own account, and its publisher would not learn of a refusal.
     /// </summary>
     public static bool TryAdaptToOutbox(in PublishedMessage message, out PublishedMessage adapted)
     {

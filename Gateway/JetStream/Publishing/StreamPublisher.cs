@@ -65,7 +65,7 @@ internal sealed partial class StreamPublisher(
         }
         else if (verdict is { IsInDoubt: true })
         {
-            // An error would tell the client that the message is not stored. It times out instead, as with nats-server.
+            // An error would tell the client that the message is not stored, which is unknown. The publish times out instead, as with nats-server.
         }
         else if (verdict is { Reason: not PublishRefusal.Duplicate } given)
         {
@@ -104,7 +104,7 @@ internal sealed partial class StreamPublisher(
         return false;
     }
 
-    /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
+    /// <summary>Stores messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
     public bool TryStore(StreamingConnection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
     {
         var (connection, channel) = (OnReadLoop(sender) ?? _server, Open());
@@ -120,14 +120,14 @@ internal sealed partial class StreamPublisher(
         return false;
     }
 
-    /// <summary>The same for the messages of an atomic batch.</summary>
+    /// <summary>Stores the messages of an atomic batch.</summary>
     public bool TryStore(in PublishedMessage commit, List<HeldRecord> batch, IPubAckWriter acks)
     {
         var inbox = _rules.Config.NoAck ? [] : commit.ReplyTo.ToArray();
         return TryStore(ConnectionOf(commit), batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);
     }
 
-    /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>
+    /// <summary>Answers a publish with an error. A refusal that cannot be sent to the publisher is counted and announced.</summary>
     public void Refuse(in PublishedMessage message, ApiError error)
     {
         ConnectionOf(message)?.NoteRefusal();
@@ -168,7 +168,7 @@ internal sealed partial class StreamPublisher(
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
         if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
         {
-            // Before all checks, which must see the lines that are stored.
+            // Before all checks, which must see the headers as they will be stored.
             Take(message with { Headers = own });
         }
         else if (headers.Features.HasFlag(PublishFeatures.Requester))
@@ -199,7 +199,7 @@ internal sealed partial class StreamPublisher(
         }
     }
 
-    /// <summary>A connection counts its publishes on its read loop, so one that was held goes as this server's own.</summary>
+    /// <summary>A connection counts its publishes on its read loop only, so a publish that was held is sent as the server's own.</summary>
     private StreamingConnection? OnReadLoop(StreamingConnection? sender) => _held is { IsEndingHere: true } && sender is not null ? _server : sender;
 
     private void TellUnheard(in PublishedMessage message, string reason)

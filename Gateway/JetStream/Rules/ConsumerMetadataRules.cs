@@ -19,7 +19,9 @@ internal static class ConsumerMetadataRules
         new(OnDeadLetter, "continue or wait", static value => value is "continue" or "wait"),
         new(ChannelMetadataKeys.TakesOver, "client/durable or group/durable", static _ => true));
 
-    /// <summary>Describes the first mistake in a request; null if there is none. A key that the consumer has already, with the same value, is none.</summary>
+    /// <summary>
+    /// Describes the first mistake in a request; null if there is none. A key that the consumer already has with the same value is never a mistake.
+    /// </summary>
     /// <param name="requested">The configuration as the client sent it.</param>
     /// <param name="completed">The same after <see cref="Complete"/>.</param>
     /// <param name="current">The existing consumer; null for none.</param>
@@ -44,7 +46,7 @@ internal static class ConsumerMetadataRules
         requested.Metadata?.GetValueOrDefault(key) is { } value && value != current?.Metadata?.GetValueOrDefault(key);
 
     /// <summary>
-    /// Adds the keys that a durable consumer leaves out from the narrowest policy. They are stored with it, so every leader goes by the same. Streams whose
+    /// Fills in the keys that a durable consumer omits, from the narrowest policy. They are stored with the consumer, so that all leaders agree. Streams whose
     /// names begin with a dollar belong to the server.
     /// </summary>
     public static ConsumerConfig Complete(
@@ -67,7 +69,7 @@ internal static class ConsumerMetadataRules
 
         void Fill(string key, string? value)
         {
-            // A request that may only create must go on finding the consumer that it made before the policy came.
+            // A repeated create-only request must still match the consumer that it created before the policy existed.
             if ((current is not null && request.Action == ConsumerAction.Create ? current.Metadata?.GetValueOrDefault(key) : value) is { } given)
             {
                 metadata.TryAdd(key, given);

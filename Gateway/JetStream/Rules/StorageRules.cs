@@ -50,7 +50,7 @@ internal static class StorageRules
             : StorageResourcesExceeded;
     }
 
-    /// <summary>Adds up limits, of which each may be the largest number.</summary>
+    /// <summary>Adds up limits without overflow, since each may be the largest number.</summary>
     public static long Sum(IEnumerable<long> limits) => long.CreateSaturating(limits.Aggregate(Int128.Zero, static (sum, limit) => sum + limit));
 
     /// <summary>Bytes reserved by the other streams of the same storage type and tier.</summary>

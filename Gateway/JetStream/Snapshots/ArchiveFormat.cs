@@ -16,7 +16,7 @@ internal static class ArchiveFormat
 
     private static ReadOnlySpan<byte> Start => "NATSARC1"u8;
 
-    /// <summary>Reads the first bytes of a file, and tells whether they are those of an archive.</summary>
+    /// <summary>Whether the first bytes of a file are those of an archive.</summary>
     public static bool IsOne(Stream file)
     {
         Span<byte> start = stackalloc byte[Start.Length];

@@ -24,7 +24,7 @@ public static class ImportedSettings
     {
         var given = Read<StreamConfig>(stream.Description, "template_owner");
 
-        // Updates can give a stream what a new one must not have, and earlier versions took more subjects and transforms.
+        // An existing stream may have settings that a new one must not: updates allow more, and earlier versions accepted more subjects and transforms.
         var settled = given with { Sealed = false, MirrorDirect = given is { MirrorDirect: true, Mirror: not null } };
         var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
         var limits = new JetStreamLimits { MaxReplicas = int.MaxValue, ClusterName = given.Placement?.Cluster };
@@ -47,7 +47,7 @@ public static class ImportedSettings
     }
 
     /// <summary>
-    /// Null for a consumer that a client has made for one read, and makes again, and for that of a mirror or source of the same account and
+    /// Converts a consumer. Null for a temporary one that its client recreates, and for that of a mirror or source of the same account and
     /// <paramref name="domain"/>, which needs none here.
     /// </summary>
     /// <exception cref="InvalidDataException">The consumer cannot be served as it is.</exception>

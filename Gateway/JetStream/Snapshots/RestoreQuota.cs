@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream.Snapshots;
 /// <param name="InAccount">What is left of the account's limit, for each replica.</param>
 internal readonly record struct RestoreQuota(long OnServer, long InAccount)
 {
-    /// <summary>Descriptions and frames make a backup a little larger than its messages, and one of a full account must still come back.</summary>
+    /// <summary>Allowance for descriptions and frames, so that the backup of a full account can still be restored.</summary>
     private const long OverheadBytes = 1024 * 1024;
 
     /// <summary>Bytes that the messages may count.</summary>

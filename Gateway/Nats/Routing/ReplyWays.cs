@@ -4,9 +4,9 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
-/// The ways back of requests between clusters. A request can be faster than the interest in its reply subject, so while that interest is young the requester's
-/// server puts the way in front: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. For a moment this class stands in for the interest, and
-/// answers go to that server alone, which delivers them to all others. Any thread.
+/// Routes replies between clusters. A request can overtake the interest in its reply subject, so while that interest is new the requester's server adds a
+/// routing prefix, the <em>way</em>: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. For a moment this class stands in for the interest,
+/// and sends replies to that server alone, which delivers them to all others. Any thread.
 /// </summary>
 internal sealed class ReplyWays(string cluster, string serverId, TimeProvider time)
 {
@@ -16,7 +16,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
     /// <summary>Requests that are remembered; the oldest are forgotten first.</summary>
     public const int MaxCount = 16 * 1024;
 
-    /// <summary>Time in which the interest follows its request.</summary>
+    /// <summary>Time within which the interest is expected to arrive after its request.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(2);
 
     private const int HashBytes = 6;
@@ -57,13 +57,13 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
 
     public static bool HasWay(ReadOnlySpan<byte> subject) => subject.Length > PrefixBytes && subject.StartsWith("_GR_."u8);
 
-    /// <summary>Whether other clusters may not have heard of a subscription from this time.</summary>
+    /// <summary>Whether a subscription that began at this time may still be unknown to other clusters.</summary>
     public bool IsYoung(int since) => since > 0 && Now - since <= Lifetime.TotalSeconds * StampsPerSecond;
 
     /// <summary>Whether a way leads to this cluster.</summary>
     public bool LeadsHere(ReadOnlySpan<byte> way) => ClusterOf(way).SequenceEqual(ClusterOf(Prefix));
 
-    /// <summary>Finds the connection to the cluster at the end of a way; null if that is out of reach, or is this one.</summary>
+    /// <summary>Finds the connection to the cluster that a routing prefix names; null if that is out of reach, or is this one.</summary>
     public ClusterPeer? FindConnection(ReadOnlySpan<byte> way)
     {
         foreach (var connection in _connections)
@@ -77,7 +77,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
         return null;
     }
 
-    /// <summary>Finds the route to the server at the end of a way; null if that is this one, or is gone.</summary>
+    /// <summary>Finds the route to the server that a routing prefix names; null if that is this one, or is gone.</summary>
     public Peer? FindRoute(ReadOnlySpan<byte> way)
     {
         foreach (var route in _routes)
@@ -91,7 +91,7 @@ internal sealed class ReplyWays(string cluster, string serverId, TimeProvider ti
         return null;
     }
 
-    /// <summary>Remembers the way in front of a reply subject, unless the requester's interest has arrived.</summary>
+    /// <summary>Remembers the routing prefix of a reply subject, unless the requester's interest has arrived.</summary>
     public void Remember(MessageDispatcher dispatcher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> way)
     {
         var router = dispatcher.Router;
@@ -151,7 +151,7 @@ internal sealed class ReplyWay(ClusterPeer connection, byte[] way) : IForwarder
 
     private volatile MatchResult[] _responders = [];
 
-    /// <summary>Lets the receivers of a request answer by this way. One caller at a time.</summary>
+    /// <summary>Allows the receivers of a request to reply through this prefix. One caller at a time.</summary>
     public void Admit(MatchResult responders)
     {
         if (_responders.Length < MaxRequests && Array.IndexOf(_responders, responders) < 0)

@@ -4,9 +4,9 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
-/// The ways back of requests that a hub has got from another cluster of its super-cluster. Such a request can be faster than the interest in its reply subject,
-/// so the hub puts the way in front of that: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. While the hub has announced no interest in it,
-/// this class stands in for that interest, and answers go back with the way in front. Any thread.
+/// Routes the replies to requests that a hub has received from another cluster. Such a request can overtake the interest in its reply subject, so the hub adds
+/// a routing prefix: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. Until the hub announces interest in it, this class stands in for that
+/// interest, and sends replies back with the prefix. Any thread.
 /// </summary>
 internal sealed class SuperClusterReplies(LeafPeer leaf)
 {
@@ -16,7 +16,7 @@ internal sealed class SuperClusterReplies(LeafPeer leaf)
 
     public bool IsEmpty => _ways.Count == 0;
 
-    /// <summary>Takes the way off a reply subject, and remembers it if it is needed. On the connection's read loop only.</summary>
+    /// <summary>Strips the routing prefix from a reply subject, and remembers it if it is needed. On the connection's read loop only.</summary>
     public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> replyTo, TimeSpan now)
     {
         var rest = replyTo[ReplyWays.PrefixBytes..];
@@ -38,7 +38,7 @@ internal sealed class SuperClusterReplies(LeafPeer leaf)
         return rest;
     }
 
-    /// <summary>Finds the subject under which an answer goes to the hub; false if that is its own.</summary>
+    /// <summary>Finds the prefixed subject under which a reply goes to the hub; false if it needs no prefix.</summary>
     public bool TryFind(ReadOnlySpan<byte> subject, [NotNullWhen(true)] out byte[]? way)
     {
         lock (_gate)
@@ -47,7 +47,7 @@ internal sealed class SuperClusterReplies(LeafPeer leaf)
         }
     }
 
-    /// <summary>Leaves the interest in a subject to the hub, which has announced it.</summary>
+    /// <summary>Stops standing in for the interest in a subject, since the hub has announced it.</summary>
     public void OnAnnounced(ReadOnlySpan<byte> subject)
     {
         lock (_gate)
