@@ -97,7 +97,10 @@ internal sealed class MovingStream(ChannelReplica channel, TimeProvider time)
                     due.Add((channel.Subjects.Of(record).ToArray(), sequence));
                 }
 
-                await (due.Count < MaxRemovedPerEntry ? Task.CompletedTask : FlushAsync());
+                if (due.Count >= MaxRemovedPerEntry)
+                {
+                    await FlushAsync();
+                }
             }
         }
 

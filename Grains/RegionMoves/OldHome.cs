@@ -92,7 +92,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                 : throw new IOException("the old home was set up again and does not know the move; the copy stays until it is deleted");
         }
 
-        // Copying may take hours, in which clients are free to create streams. Each round begins with a look, so most refusals come before a hold.
+        // Copying may take hours, in which clients are free to create streams. Conflicts are checked each round, so most show before publishes are paused.
         if (request.StepCase != MoveRequest.StepOneofCase.Read && move.Stage != MoveStage.Given && homes.FindObstacle(stream.Name) is { } obstacle)
         {
             throw new IOException(obstacle);

@@ -70,7 +70,11 @@ internal sealed class NameClaims
         var wanted = new NameClaim(stream.Name, IsNew: current is null, [.. stream.Subjects.Except(current?.Subjects ?? [], StringComparer.Ordinal)]);
         var outcome = isMove || wanted is { IsNew: false, Subjects: [] } ? await change() : await ClaimAsync(wanted, change);
         var isNews = current is null || !DirectoryJson.Write(entry).SequenceEqual(DirectoryJson.Write(DirectoryEntry.Of(current, own)));
-        await (outcome.Outcome == StreamOutcome.Done && isNews ? _directory.AnnounceAsync() : Task.CompletedTask);
+        if (outcome.Outcome == StreamOutcome.Done && isNews)
+        {
+            await _directory.AnnounceAsync();
+        }
+
         return outcome;
     }
 

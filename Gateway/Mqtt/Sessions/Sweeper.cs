@@ -62,7 +62,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             await FollowSessionsAsync();
         }
 
-        // Only up to the end that the sweep before has seen: a subscription that is not stored yet is acknowledged later, and owed nothing up to there.
+        // Trim only to the end that the previous sweep has seen: a subscription that is not saved yet may need newer messages.
         var (end, version) = (_ends.Last, _version);
         LogCount = log.Messages;
         if (log.Messages > 0 && _trimmed != (end, version))

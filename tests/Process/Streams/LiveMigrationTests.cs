@@ -248,7 +248,10 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         {
             var message = await client.PullAsync(stream);
             payloads.Add(message.Text);
-            await (isAcknowledged ? client.Connection.RequestAsync(message.ReplyTo, []) : Task.CompletedTask);
+            if (isAcknowledged)
+            {
+                await client.Connection.RequestAsync(message.ReplyTo, []);
+            }
         }
 
         return string.Join(' ', payloads);

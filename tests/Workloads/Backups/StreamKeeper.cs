@@ -102,7 +102,11 @@ public sealed class StreamKeeper(Workload workload, Site site, JetStreamClient c
         var isRestored = await World.EventuallyAsync(async () =>
         {
             await DeleteAsync();
-            await (World.IsStorming ? Task.CompletedTask : EndDoubtsAsync());
+            if (!World.IsStorming)
+            {
+                await EndDoubtsAsync();
+            }
+
             return await RestoreAsync(backup, random);
         });
         if (!isRestored)

@@ -46,10 +46,18 @@ public sealed class JobsWorkload(World world) : Workload(world)
         Tell($"has {_queue.Config.ToJsonString()} at {_site} in {account}, with the policies {_policies}");
         Tell(_box.IsMissing ? $"has no {_box.Name}" : $"has {_box.Config.ToJsonString()}");
         await _owner.CreateStreamAsync(_queue.Config);
-        await (_box.IsMissing ? Task.CompletedTask : _owner.CreateStreamAsync(_box.Config));
+        if (!_box.IsMissing)
+        {
+            await _owner.CreateStreamAsync(_box.Config);
+        }
+
         var isPair = Random.Chance(0.35);
         await AddCrewAsync(Random, Crew.FirstName, isPair && _queue.IsWorkQueue ? JobQueue.Lanes[0] : null);
-        await (isPair ? AddCrewAsync(Random, Crew.SecondName, _queue.IsWorkQueue || Random.Chance(0.5) ? JobQueue.Lanes[1] : null) : Task.CompletedTask);
+        if (isPair)
+        {
+            await AddCrewAsync(Random, Crew.SecondName, _queue.IsWorkQueue || Random.Chance(0.5) ? JobQueue.Lanes[1] : null);
+        }
+
         _site.BeforeBackup.Add(() => GatherAsync(new Random(Random.Next())));
         _site.BackupBegins += _workers.Hurry;
     }
@@ -100,7 +108,10 @@ public sealed class JobsWorkload(World world) : Workload(world)
         while (await PauseAsync(pause))
         {
             running.Add(_queue.PublishAsync(_publisher, _jobs, random, random.Pick(_tempers), isTiny: false));
-            await (running.Count(static publish => !publish.IsCompleted) > 3 ? running[^1] : Task.CompletedTask);
+            if (running.Count(static publish => !publish.IsCompleted) > 3)
+            {
+                await running[^1];
+            }
         }
 
         await Task.WhenAll(running);
@@ -153,8 +164,15 @@ public sealed class JobsWorkload(World world) : Workload(world)
 
     private async Task ResendAsync(Crew crew, Random random)
     {
-        await (random.Chance(0.5) ? SendAwayAsync(random) : Task.CompletedTask);
-        await (crew.HasLetters ? _operator.ResendAsync(crew, random, allShare: 0.6) : Task.CompletedTask);
+        if (random.Chance(0.5))
+        {
+            await SendAwayAsync(random);
+        }
+
+        if (crew.HasLetters)
+        {
+            await _operator.ResendAsync(crew, random, allShare: 0.6);
+        }
     }
 
     private async Task SendAwayAsync(Random random)

@@ -29,7 +29,11 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             job.Message.AcknowledgedAt <= backup.BegunAt
             && !audit.IsExcused(crew, job, backup.EndedAt) && audit.ExplainLoss(crew, job, backup.EndedAt) is null
             && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
-        await (letters.Info.IsSuccess ? letters.LiftLimitsAsync(backup.Copy) : Task.CompletedTask);
+        if (letters.Info.IsSuccess)
+        {
+            await letters.LiftLimitsAsync(backup.Copy);
+        }
+
         foreach (var (crew, open) in owed)
         {
             workload.Ledger.Count("jobs: owed by a restored backup", open.Count);
@@ -81,7 +85,11 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         using var subscription = subject is null ? null : _client.Nats.Subscribe(subject, message => Take(Delivery.Of(message)!), "workers");
         await World.EventuallyAsync(async () =>
         {
-            await (subject is null ? _client.PullAsync(JobQueue.Name, crew.Name, 2000, seconds: 1, Take) : Task.CompletedTask);
+            if (subject is null)
+            {
+                await _client.PullAsync(JobQueue.Name, crew.Name, 2000, seconds: 1, Take);
+            }
+
             var stored = (await letters.LookAsync()).Where(letter => letter.Headers[LetterBox.ConsumerHeader] == crew.Name);
             var given = stored.Select(letter => queue.Find(letter.Payload)).ToHashSet();
             open.RemoveAll(given.Contains);
