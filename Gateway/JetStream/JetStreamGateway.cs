@@ -185,6 +185,9 @@ public sealed class JetStreamGateway : IDisposable
     private async Task FollowLaterAsync(SuperCluster cluster)
     {
         await cluster.Loaded.WaitAsync(StartWait, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (_stopping.IsCancellationRequested ? Task.CompletedTask : _catalog.FollowAsync());
+        if (!_stopping.IsCancellationRequested)
+        {
+            await _catalog.FollowAsync();
+        }
     }
 }

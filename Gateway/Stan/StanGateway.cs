@@ -289,7 +289,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         _service.Keep(subject, subscriber, router: account.Router);
         if (_otherClusters is { } others)
         {
-            _service.Keep(subject, others.Guard(subscriber, replies: null), scope: InterestScope.LinesAlone, router: account.Router);
+            _service.Keep(subject, others.Guard(subscriber, replies: null), scope: InterestScope.OtherClustersAlone, router: account.Router);
         }
     }
 
@@ -313,7 +313,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             if (_otherClusters is { } others)
             {
                 var guarded = others.Guard(requests, subject == _subjects.Discover ? account.Replies : null);
-                _service.Offer(subject, guarded, scope: InterestScope.LinesAlone, router: account.Router);
+                _service.Offer(subject, guarded, scope: InterestScope.OtherClustersAlone, router: account.Router);
             }
         }
     }

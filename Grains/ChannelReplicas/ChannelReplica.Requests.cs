@@ -318,33 +318,47 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
 
     void IChannelView.NoteUse() => NoteUse();
 
+    /// <inheritdoc cref="CommittedMessages.WaitForMessageAsync"/>
     internal Task WaitForMessageAsync(ulong after, TimeSpan limit) => Committed.WaitForMessageAsync(after, limit);
 
+    /// <inheritdoc cref="StreamTailReader.ReadSettled"/>
     internal T? ReadSettled<T>(Func<ChannelStateMachine, StreamTail, T> read)
         where T : class => TailReader.ReadSettled(read);
 
+    /// <inheritdoc cref="StreamTailReader.ReadBlank"/>
     internal T? ReadBlank<T>(Func<ChannelStateMachine, T> read)
         where T : class => TailReader.ReadBlank(read);
 
+    /// <inheritdoc cref="ChannelTrims.PurgeAsync"/>
     internal Task<bool> PurgeAsync(ulong before) => Trims.PurgeAsync(before);
 
+    /// <inheritdoc cref="ChannelTrims.ProposeSubscriptionAsync"/>
     internal Task ProposeSubscriptionAsync(SubscriptionRecord subscription) => Trims.ProposeSubscriptionAsync(subscription);
 
+    /// <inheritdoc cref="ChannelTrims.EnforceLimitsAsync"/>
     internal Task EnforceLimitsAsync() => Trims.EnforceLimitsAsync();
 
+    /// <inheritdoc cref="StreamRemovals.WhenRemovedAsync"/>
     internal Task WhenRemovedAsync() => Removals.WhenRemovedAsync();
 
+    /// <inheritdoc cref="StreamRemovals.NoteCopiedAsync"/>
     internal Task NoteCopiedAsync(ExcerptRequest request) => Removals.NoteCopiedAsync(request);
 
+    /// <inheritdoc cref="TimerTurns.ExpireAsync"/>
     internal Task ExpireAsync() => Timers.ExpireAsync();
 
+    /// <inheritdoc cref="MoveHold.FindRestAsync"/>
     internal Task<ulong?> FindRestAsync() => Hold.FindRestAsync();
 
+    /// <inheritdoc cref="MoveHold.BeginAsync"/>
     internal Task HoldAsync(ulong hold) => Hold.BeginAsync(hold);
 
+    /// <inheritdoc cref="ChannelMirroring.BeginAsync"/>
     internal Task BeginMirrorAsync(ulong firstSequence) => Mirroring.BeginAsync(firstSequence);
 
+    /// <inheritdoc cref="ChannelMirroring.CopyAsync"/>
     internal Task CopyAsync(IEnumerable<RecordBatch> batches) => Mirroring.CopyAsync(batches);
 
+    /// <inheritdoc cref="ChannelMirroring.FinishPromotionAsync"/>
     internal Task FinishPromotionAsync() => Mirroring.FinishPromotionAsync();
 }

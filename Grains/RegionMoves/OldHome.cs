@@ -17,7 +17,7 @@ namespace Bayou.Grains.RegionMoves;
 /// </summary>
 internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHomes homes, TimeProvider time)
 {
-    /// <summary>A page ends with the first excerpt that reaches this size. Clients' messages wait behind it on the line.</summary>
+    /// <summary>A page ends with the first excerpt that reaches this size. Clients' messages wait behind it on the connection.</summary>
     private const int PageBytes = 640 * 1024;
 
     /// <summary>Tries of a cancellation, which the other steps of the move may overtake.</summary>

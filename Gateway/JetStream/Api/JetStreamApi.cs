@@ -514,7 +514,7 @@ internal sealed partial class JetStreamApi
         private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
             _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : !api.TakesShortAcks);
 
-        /// <summary>Turns from the stream that has an ack's name to the one that has its mark.</summary>
+        /// <summary>Routes an ack by the stream's mark in its subject, not by the stream's name.</summary>
         private Target Aim(Target named, ReadOnlySpan<byte> token)
         {
             if (api.SuperCluster is not { } cluster || StreamMark.Read(token) is not { } mark)

@@ -121,7 +121,10 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         try
         {
             await FinishRoundAsync();
-            await (Connection.IsClosed || request is null ? Task.CompletedTask : request());
+            if (!Connection.IsClosed && request is not null)
+            {
+                await request();
+            }
         }
         catch (Exception exception)
         {

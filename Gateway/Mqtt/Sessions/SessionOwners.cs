@@ -211,7 +211,11 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     private async Task ReleaseAsync(string key, string answer)
     {
         // A connection that is still claiming the session has nothing to save, and may itself be waiting for the server that asks.
-        await (Find(key) is { Version: > 0 } owner ? owner.EndAsync(ReasonCode.SessionTakenOver) : Task.CompletedTask);
+        if (Find(key) is { Version: > 0 } owner)
+        {
+            await owner.EndAsync(ReasonCode.SessionTakenOver);
+        }
+
         stores.Publishers.SendWithHeaders(answer, headers: [], payload: []);
     }
 }

@@ -24,7 +24,7 @@ public sealed class InternalSubscription : Subscription
     public InterestScope Scope { get; }
 
     /// <summary>Whether it takes only messages that come from other clusters.</summary>
-    internal bool IsForOtherClusters => Scope is InterestScope.LinesAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
+    internal bool IsForOtherClusters => Scope is InterestScope.OtherClustersAlone or InterestScope.OtherDomains or InterestScope.NearestOfDomain;
 
     /// <summary>Whether it also gets what its account imports as streams. Only for one that <see cref="SubjectRouter.Replace"/> adds.</summary>
     public bool TakesImports { get; init; }
@@ -112,7 +112,7 @@ public enum InterestScope
     Local,
 
     /// <summary>Messages that enter this server from another cluster of the super-cluster, and no others. The same holds for the next two.</summary>
-    LinesAlone,
+    OtherClustersAlone,
 
     /// <summary>Messages of the clusters that have another JetStream, or none. The others find a stream by their directory.</summary>
     OtherDomains,

@@ -113,7 +113,7 @@ public abstract class Peer : Connection
     {
         InterestScope.Cluster => true,
         InterestScope.Local => false,
-        InterestScope.OtherClusters or InterestScope.LinesAlone => Kind == ConnectionKind.SuperCluster,
+        InterestScope.OtherClusters or InterestScope.OtherClustersAlone => Kind == ConnectionKind.SuperCluster,
         InterestScope.OtherDomains or InterestScope.NearestOfDomain => this is ClusterPeer { Terms.SharesJetStream: false },
         _ when Kind == ConnectionKind.SuperCluster => false,
         InterestScope.Expected => IsForeign,

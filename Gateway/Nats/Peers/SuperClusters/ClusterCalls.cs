@@ -19,7 +19,7 @@ public sealed class ClusterCalls
 
     private readonly SuperClusterMesh _mesh;
     private readonly ConcurrentDictionary<string, Func<string, byte[], Task<byte[]>>> _handlers = new(StringComparer.Ordinal);
-    private readonly AwaitedReplies<(ClusterPeer Line, string Number), byte[]> _waiting = new();
+    private readonly AwaitedReplies<(ClusterPeer Connection, string Number), byte[]> _waiting = new();
     private long _count;
     private int _handledCount;
 
@@ -29,67 +29,67 @@ public sealed class ClusterCalls
     public void Handle(string verb, Func<string, byte[], Task<byte[]>> handler) => _handlers[verb] = handler;
 
     /// <summary>Calls one server of a cluster, and returns its answer.</summary>
-    /// <exception cref="IOException">The cluster is out of reach or not Bayou's, its line is full or has ended, or the call has failed there.</exception>
+    /// <exception cref="IOException">The cluster is out of reach or not Bayou's, its connection is full or has ended, or the call has failed there.</exception>
     public async Task<byte[]> CallAsync(string cluster, string verb, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
     {
-        if (_mesh.Find(cluster) is not { Terms.IsBayou: true } line)
+        if (_mesh.Find(cluster) is not { Terms.IsBayou: true } connection)
         {
             throw new IOException($"no Bayou cluster {cluster} is in reach");
         }
 
-        var key = (line, Number: Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture));
+        var key = (connection, Number: Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture));
         using var awaited = _waiting.Expect(key);
-        return !line.IsClosed && TrySend(line, "call", verb, key.Number, body.Span)
+        return !connection.IsClosed && TrySend(connection, "call", verb, key.Number, body.Span)
             ? await awaited.Reply.WaitAsync(cancellationToken)
             : throw new IOException($"the line to {cluster} takes no more");
     }
 
-    /// <summary>Takes a call on an inbound line, or its outcome on an outbound one.</summary>
-    internal void OnMessage(ClusterConnection line, in RouteMessageCommand command)
+    /// <summary>Takes a call on an inbound connection, or its outcome on an outbound one.</summary>
+    internal void OnMessage(ClusterConnection connection, in RouteMessageCommand command)
     {
         var (number, body) = (Encoding.UTF8.GetString(command.Subject), command.Payload.ToArray());
-        if (!line.IsOutbound)
+        if (!connection.IsOutbound)
         {
-            _ = AnswerAsync(line, Encoding.UTF8.GetString(command.Account), number, body);
+            _ = AnswerAsync(connection, Encoding.UTF8.GetString(command.Account), number, body);
         }
         else if (command.Origin.SequenceEqual("answer"u8))
         {
-            _waiting.Answer((line, number), body);
+            _waiting.Answer((connection, number), body);
         }
         else
         {
-            _waiting.Fail((line, number), new IOException(Encoding.UTF8.GetString(body)));
+            _waiting.Fail((connection, number), new IOException(Encoding.UTF8.GetString(body)));
         }
     }
 
-    /// <summary>Fails the calls over a line that has ended.</summary>
-    internal void OnClosed(ClusterConnection line)
+    /// <summary>Fails the calls over a connection that has ended.</summary>
+    internal void OnClosed(ClusterConnection connection)
     {
-        foreach (var key in _waiting.Keys.Where(call => call.Line == line).OrderBy(static call => call.Number, StringComparer.Ordinal))
+        foreach (var key in _waiting.Keys.Where(call => call.Connection == connection).OrderBy(static call => call.Number, StringComparer.Ordinal))
         {
-            _waiting.Fail(key, new IOException($"the line to {line.Terms.Cluster} has ended"));
+            _waiting.Fail(key, new IOException($"the line to {connection.Terms.Cluster} has ended"));
         }
     }
 
-    private static bool TrySend(ClusterPeer line, string kind, string verb, string number, ReadOnlySpan<byte> body)
+    private static bool TrySend(ClusterPeer connection, string kind, string verb, string number, ReadOnlySpan<byte> body)
     {
-        if (line.PendingBytes > line.MaxPendingBytes || body.Length > line.MaxPendingBytes)
+        if (connection.PendingBytes > connection.MaxPendingBytes || body.Length > connection.MaxPendingBytes)
         {
             return false;
         }
 
         var head = Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"LMSG {kind} {verb} {number} 0 {body.Length}\r\n"));
         // Past the protocol trace, since bodies hold the messages of all accounts.
-        var result = line.Outbound.Append([.. head, .. body, .. "\r\n"u8]);
+        var result = connection.Outbound.Append([.. head, .. body, .. "\r\n"u8]);
         if (result == AppendResult.FlushOwed)
         {
-            line.Outbound.Flush();
+            connection.Outbound.Flush();
         }
 
         return result != AppendResult.Refused;
     }
 
-    private async Task AnswerAsync(ClusterConnection line, string verb, string number, byte[] body)
+    private async Task AnswerAsync(ClusterConnection connection, string verb, string number, byte[] body)
     {
         try
         {
@@ -98,7 +98,7 @@ public sealed class ClusterCalls
                 throw new IOException($"{_mesh.Name} does not take {verb} now");
             }
 
-            if (!TrySend(line, "answer", verb, number, await Task.Run(() => handler(line.Terms.Cluster, body))))
+            if (!TrySend(connection, "answer", verb, number, await Task.Run(() => handler(connection.Terms.Cluster, body))))
             {
                 throw new IOException($"the answer of {_mesh.Name} to {verb} exceeds max_pending");
             }
@@ -106,9 +106,9 @@ public sealed class ClusterCalls
         catch (Exception failure)
         {
             // Whatever has failed, the caller must not wait in vain.
-            if (!TrySend(line, "failure", verb, number, Encoding.UTF8.GetBytes(failure.Message)))
+            if (!TrySend(connection, "failure", verb, number, Encoding.UTF8.GetBytes(failure.Message)))
             {
-                line.Close(ClosedReason.SlowConsumerPendingBytes);
+                connection.Close(ClosedReason.SlowConsumerPendingBytes);
             }
         }
         finally
