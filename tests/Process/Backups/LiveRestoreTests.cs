@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.ProcessTests.Backups;
 
-/// <summary>What a restore into a running server checks before it begins, and compares before it reports success.</summary>
+/// <summary>The checks of a restore into a running server: before it begins, and before it reports success.</summary>
 [Trait("Stage", "extended")]
 public sealed class LiveRestoreTests
 {
