@@ -6,10 +6,10 @@ namespace Bayou.Grains.Interfaces;
 public interface IBackupAdministration
 {
     /// <summary>
-    /// Writes the channels that match a pattern, one after the other, each in its state at that moment. If it throws, the output is not a valid backup, and a
-    /// reader can detect that.
+    /// Writes the channels that match a pattern, as they are at one moment. If it throws, the output is not a valid backup, and a reader can detect that.
+    /// With <paramref name="mayLackStreams"/>, those whose servers are down are left out, and the backup's last part names them.
     /// </summary>
-    Task WriteAsync(string pattern, Stream target, CancellationToken cancellation);
+    Task WriteAsync(string pattern, bool mayLackStreams, Stream target, CancellationToken cancellation);
 
     /// <summary>Notes that a complete backup, which began at this time, is saved.</summary>
     Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt);

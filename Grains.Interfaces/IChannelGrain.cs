@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Orleans.Concurrency;
 
 namespace Bayou.Grains.Interfaces;
@@ -77,6 +78,19 @@ public interface IChannelGrain : IGrainWithStringKey
     /// <summary>The channel's state, as its leader keeps it in checkpoints; null if it has ended.</summary>
     [AlwaysInterleave, Alias("Capture")]
     Task<BatchBytes?> CaptureAsync(ulong group);
+
+    /// <summary>
+    /// Pins the channel for a backup, and returns the name of the silo whose <see cref="IBackupGrain"/> has the pin; null if the channel has ended. Only for
+    /// silos that know <see cref="FormatLevels.Moments"/>.
+    /// </summary>
+    [AlwaysInterleave, Alias("Pin")]
+    Task<string?> PinAsync(ulong group, string backup, int round);
+
+    /// <summary>
+    /// Reads on in what <see cref="StreamQuestion.Pin"/> has pinned. The last excerpt ends the pin. Null if the present leader does not have it.
+    /// </summary>
+    [AlwaysInterleave, Alias("ReadPinned")]
+    Task<StreamExcerpt?> ReadPinnedAsync(string snapshot, ulong after);
 
     /// <summary>
     /// Reads concatenated record batches with the messages between two sequences, starting at the first remaining one, as many as fit in one call. Empty if

@@ -43,6 +43,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>A task that was taken out of the inbox and has not run yet.</summary>
     private WorkerTask? _held;
 
+    /// <summary>Runs after the present round, and says whether the worker is to stop there.</summary>
+    private Func<bool>? _stop;
+
     /// <summary>The worker's index among the workers of the silo; the first worker has the metadata group.</summary>
     public int Number => number;
 
@@ -101,6 +104,12 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
             Post(new Sending(target, lane, kind, content));
         }
     }
+
+    /// <summary>Calls <paramref name="stops"/> after the next round. If it returns true, no task runs until <see cref="Continue"/>. Any thread.</summary>
+    public void StopAfterRound(Func<bool> stops) => Post(new WorkerAction(_ => _stop = stops, mayBlock: true));
+
+    /// <summary>Lets a stopped worker go on. It has counted as scheduled all the time, so no other thread has run it.</summary>
+    public void Continue() => scheduler.Schedule(this);
 
     /// <summary>Completed when everything that was queued before has run. Any thread.</summary>
     public Task PassAsync() => RunAsync(static () => true);
@@ -331,7 +340,17 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
             var left = isVisit ? TasksPerVisit : int.MaxValue;
             do
             {
-                if (!RunInbox(isVisit, ref left))
+                var isDone = RunInbox(isVisit, ref left);
+                if (_stop is { } stops)
+                {
+                    _stop = null;
+                    if (stops())
+                    {
+                        return;
+                    }
+                }
+
+                if (!isDone)
                 {
                     scheduler.Schedule(this);
                     return;

@@ -24,6 +24,12 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     private readonly Lock _gate = new();
     private readonly TailRing _tail = new();
     private readonly Queue<CompactionOrder> _orders = new();
+
+    /// <summary>While there are pins, trims keep their rows and compactions wait.</summary>
+    private int _pinCount;
+
+    /// <summary>Where the kept rows would begin without pins.</summary>
+    private ulong _keptWithoutPins;
     private double _deadBytes;
     private MessageRange _messages = messages;
     private bool _isDeleted;
@@ -90,6 +96,15 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         return reader;
     }
 
+    public IPinnedMessages Pin()
+    {
+        lock (_gate)
+        {
+            _pinCount++;
+            return new PinnedRows(this, _messages.First, _messages.Kept);
+        }
+    }
+
     public bool TryFindByTime(long timestampNanoseconds, out ulong sequence)
     {
         // Time never goes back within a channel.
@@ -127,7 +142,8 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
             {
                 var first = Math.Max(_messages.First, Math.Min(firstSequence, _messages.Last + 1));
                 kept = Math.Max(_messages.Kept, Math.Min(kept == 0 ? firstSequence : kept, first));
-                _messages = _messages with { First = first, Kept = kept };
+                _keptWithoutPins = Math.Max(_keptWithoutPins, kept);
+                _messages = _messages with { First = first, Kept = _pinCount > 0 ? _messages.Kept : _keptWithoutPins };
                 Evict(first - 1);
             }
         }
@@ -219,7 +235,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     {
         lock (_gate)
         {
-            return _orders.TryPeek(out var order) && order.Generation <= appliedIndex ? order : null;
+            return _pinCount == 0 && _orders.TryPeek(out var order) && order.Generation <= appliedIndex ? order : null;
         }
     }
 
@@ -303,5 +319,52 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         }
 
         tails.Remove(bytes);
+    }
+
+    private void Unpin()
+    {
+        bool hasOrders;
+        lock (_gate)
+        {
+            if (--_pinCount > 0)
+            {
+                return;
+            }
+
+            _messages = _messages with { Kept = Math.Max(_messages.Kept, _keptWithoutPins) };
+            hasOrders = _orders.Count > 0;
+        }
+
+        if (hasOrders)
+        {
+            ordered(false);
+        }
+    }
+
+    /// <summary>Reads the rows from the sequences on at which the channel began when it was pinned. They do not outlast the channel's deletion.</summary>
+    private sealed class PinnedRows(PostgresChannelLog log, ulong first, ulong kept) : IPinnedMessages
+    {
+        private int _isDisposed;
+
+        public bool KeepsSpace => log.HasOrders || log.Messages.First > first;
+
+        public IBatchReader OpenReader() => OpenAt(first);
+
+        public IBatchReader OpenTrimmed(long timestampNanoseconds) => OpenAt(kept);
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+            {
+                log.Unpin();
+            }
+        }
+
+        private PostgresBatchReader OpenAt(ulong sequence)
+        {
+            var reader = new PostgresBatchReader(log, withTrimmed: true);
+            reader.Seek(sequence);
+            return reader;
+        }
     }
 }

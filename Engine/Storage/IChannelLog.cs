@@ -33,6 +33,9 @@ public interface IChannelLog
     /// </summary>
     IBatchReader OpenTrimmed(long timestampNanoseconds);
 
+    /// <summary>Keeps the present messages readable until the result is disposed, whatever is trimmed or compacted. On the thread that appends.</summary>
+    IPinnedMessages Pin();
+
     /// <summary>Finds the first message that is not older than <paramref name="timestampNanoseconds"/> (Unix time); false if all are older.</summary>
     bool TryFindByTime(long timestampNanoseconds, out ulong sequence);
 
@@ -78,6 +81,19 @@ public interface IChannelLog
 
     /// <summary>Deletes all messages. Readers see the end of the channel.</summary>
     void Delete();
+}
+
+/// <summary>The messages that a channel had when it was pinned. Readers may also find later ones. Any thread.</summary>
+public interface IPinnedMessages : IDisposable
+{
+    /// <summary>Whether space would be freed without this pin.</summary>
+    bool KeepsSpace { get; }
+
+    /// <inheritdoc cref="IChannelLog.OpenReader"/>
+    IBatchReader OpenReader();
+
+    /// <inheritdoc cref="IChannelLog.OpenTrimmed"/>
+    IBatchReader OpenTrimmed(long timestampNanoseconds);
 }
 
 /// <summary>A cursor over the messages of a channel. One thread at a time uses it; appends and trims may run concurrently.</summary>

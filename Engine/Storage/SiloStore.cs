@@ -583,7 +583,7 @@ public sealed partial class SiloStore : ISiloStore
         return
         [
             .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group)
-                && (checkpoint.Dirty.ContainsKey(key.Group) || !_checkpoint.Records.ContainsKey(key.Group))),
+                && (checkpoint.Dirty.ContainsKey(key.Group) || !_checkpoint.Records.ContainsKey(key.Group) || _segments.Condemned.IsOverdue(key))),
         ];
     }
 

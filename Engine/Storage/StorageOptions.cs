@@ -12,7 +12,7 @@ public sealed record StorageOptions
     /// The newest format level. Level 1 is what the first release writes; <c>FormatLevels</c> says what the others add. A feature whose entries, states or
     /// files an older server cannot read takes the next level.
     /// </summary>
-    public const int NewestLevel = 4;
+    public const int NewestLevel = 5;
 
     /// <summary>The newest format level that this server knows. Default <see cref="NewestLevel"/>; tests use their own levels.</summary>
     public int Level { get; init; } = NewestLevel;

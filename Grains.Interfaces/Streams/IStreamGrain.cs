@@ -123,12 +123,13 @@ public interface IStreamGrain : IGrainWithStringKey
 /// <param name="FollowsChange">Whether the figures answer a change of the settings, and so wait for the removals that it causes.</param>
 /// <param name="WantsMemory">Whether to add what the stream knows beside its messages.</param>
 /// <param name="GoneIdsAfter">Adds a page of the ids whose messages are gone, which begins after this sequence; null for none.</param>
+/// <param name="Pin">A random id under which the messages that the figures count stay readable for a snapshot; null for none.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamQuestion")]
 public sealed record StreamQuestion(
     [property: Id(0)] string? SubjectFilter = null, [property: Id(1)] int Offset = 0, [property: Id(2)] bool ListsRemoved = false,
     [property: Id(3)] string? Behind = null, [property: Id(4)] int Limit = 0, [property: Id(5)] int ConsumerOffset = 0,
     [property: Id(6)] int ConsumerLimit = 0, [property: Id(20)] bool FollowsChange = false, [property: Id(21)] bool WantsMemory = false,
-    [property: Id(22)] ulong? GoneIdsAfter = null);
+    [property: Id(22)] ulong? GoneIdsAfter = null, [property: Id(23)] string? Pin = null);
 
 /// <summary>Figures of a stream. Times in Unix nanoseconds, 0 for none.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamFigures")]
@@ -186,6 +187,9 @@ public sealed record StreamStats
 
     /// <summary>The last sequence of the backup from which the stream was restored; null if it was not, and from an older server.</summary>
     [Id(32)] public ulong? RestoredTo { get; init; }
+
+    /// <summary>The messages that a reader of <see cref="StreamQuestion.Pin"/> must get; null without a pin, and from an older server.</summary>
+    [Id(33)] public long? PinnedCount { get; init; }
 
     /// <summary>Null unless the stream moves to another cluster, and that cluster has been asked.</summary>
     [Id(40)] public MoveProgress? Move { get; init; }

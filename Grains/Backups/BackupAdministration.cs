@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Records;
@@ -12,27 +13,40 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
 
-/// <summary>Asks each channel's leader for its state and for its messages.</summary>
+/// <summary>Pins the channels of a backup, and reads them where they are pinned. A channel without a pin is read from its leader.</summary>
 public sealed class BackupAdministration(
-    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null) : IBackupAdministration, IBackupSource
+    ReplicaHost host, IGrainFactory grains, SiloDirectory silos, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null)
+    : IBackupAdministration, IBackupSource
 {
-    public async Task WriteAsync(string pattern, Stream target, CancellationToken cancellation)
-    {
-        var listed = await FindAsync(pattern);
-        await BackupPartHeader.WriteAsync(target, BackupPart.Head, listed.Head.ToByteArray(), cancellation);
-        await target.FlushAsync(cancellation);
-        foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
-        {
-            // A channel may be deleted before its turn comes.
-            if (await CaptureAsync(channel.Name, channel.Group) is { IsEmpty: false } captured)
-            {
-                await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
-                var copy = new ChannelBackup(this, channel, batches => BackupPartHeader.WriteAsync(target, BackupPart.Messages, batches, cancellation));
-                await BackupPartHeader.WriteAsync(target, BackupPart.State, await copy.CopyAsync(captured), cancellation);
-            }
-        }
+    private readonly PinHolders _holders = new(host, grains, silos, options, time);
 
-        await BackupPartHeader.WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
+    public async Task WriteAsync(string pattern, bool mayLackStreams, Stream target, CancellationToken cancellation)
+    {
+        var listed = await FixAsync(pattern);
+        try
+        {
+            if (!mayLackStreams && listed.Channels.FirstOrDefault(static channel => channel.Absence.Length > 0) is { } absent)
+            {
+                throw new IOException(BackupRemarks.Missing(absent, absent.Absence).Text);
+            }
+
+            await BackupPartHeader.WriteAsync(target, BackupPart.Head, listed.Head.ToByteArray(), cancellation);
+            await target.FlushAsync(cancellation);
+            var end = new Generation { Remarks = { listed.Remarks } };
+            foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
+            {
+                if (await WriteAsync(channel, target, cancellation) is { } remark)
+                {
+                    end.Remarks.Add(remark);
+                }
+            }
+
+            await BackupPartHeader.WriteAsync(target, BackupPart.End, end.ToByteArray(), cancellation);
+        }
+        finally
+        {
+            await ReleaseAsync(listed.Id);
+        }
     }
 
     public async Task<AdminResult> NoteSavedAsync(DateTimeOffset takenAt)
@@ -44,14 +58,38 @@ public sealed class BackupAdministration(
 
     public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => (await FindAsync(pattern)).ToByteArray();
 
-    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group) => CallAsync(channel, grain => grain.CaptureAsync(group));
+    public async Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => (await FixAsync(pattern)).ToByteArray();
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last) =>
-        CallAsync(channel, grain => grain.ReadMessagesAsync(group, first, last, withIds: true));
+    public async Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group, string? pin = null)
+    {
+        if (BackupPin.Parse(pin) is not { } pinned)
+        {
+            return await CallAsync(channel, grain => grain.CaptureAsync(group));
+        }
+
+        await _holders.KeepAllAsync(pinned.Backup);
+        return (await _holders.CaptureAsync(pinned, group))?.Bytes ?? default;
+    }
+
+    public async Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last, string? pin = null)
+    {
+        if (BackupPin.Parse(pin) is { } pinned)
+        {
+            await _holders.KeepAllAsync(pinned.Backup);
+            if (await _holders.ReadAsync(pinned, group, first, last) is { } batches)
+            {
+                return batches.Bytes;
+            }
+        }
+
+        return await CallAsync(channel, grain => grain.ReadMessagesAsync(group, first, last, withIds: true));
+    }
+
+    public Task ReleaseAsync(string backup) => backup.Length == 0 ? Task.CompletedTask : _holders.ReleaseAllAsync(backup);
 
     /// <summary>
-    /// Orders copying streams before their origins. After a restore an origin reuses the sequences after its last message, and a copy that was further ahead
-    /// would miss the new messages under those sequences.
+    /// Orders copying streams before their origins. A restore into a running cluster goes backwards, so each copy finds its origin. And where nothing is
+    /// pinned, no copy is ahead of its origin.
     /// </summary>
     internal static IEnumerable<BackedUpChannel> CopiesFirst(List<BackedUpChannel> channels)
     {
@@ -69,6 +107,27 @@ public sealed class BackupAdministration(
 
             channels = isCircle ? [] : rest;
         }
+    }
+
+    private Task<Generation> FixAsync(string pattern) => new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern)).FixAsync();
+
+    /// <summary>Writes the parts of one channel, and returns what is wrong with it; null for nothing.</summary>
+    private async Task<Remark?> WriteAsync(SavedChannel channel, Stream target, CancellationToken cancellation)
+    {
+        if (channel.Absence.Length > 0)
+        {
+            return BackupRemarks.Missing(channel, channel.Absence);
+        }
+
+        var copy = new ChannelBackup(this, channel);
+        if (await copy.CaptureAsync())
+        {
+            await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
+            var state = await copy.CopyAsync(batches => BackupPartHeader.WriteAsync(target, BackupPart.Messages, batches, cancellation));
+            await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
+        }
+
+        return copy.IsLate ? BackupRemarks.Late(channel) : null;
     }
 
     private BackupHead MakeHead(int level)

@@ -40,6 +40,7 @@ public static class BackupFile
             content.Channels.Remove(unfinished);
         }
 
+        content.Remarks.Add(reader.End.Remarks);
         return new SavedGeneration(ReadAsync, name, content);
 
         Piece Note(byte[] bytes)

@@ -11,8 +11,9 @@ namespace Bayou.Grains.Backups;
 ///
 ///   head   BackupHead                                                      once, first
 ///   channel, any number of messages, state                                 for each channel: its name; record batches as they are stored; ChannelState
+///                                                                          and SavedDigest
 ///   stream, any number of messages, state                                  the same for each stream, with the CreateChannel that recreates it
-///   end    nothing                                                         once, last
+///   end    a Generation with only its remarks, so mostly nothing           once, last
 /// </code>
 /// </summary>
 internal enum BackupPart : uint

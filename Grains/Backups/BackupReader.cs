@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
@@ -36,6 +35,12 @@ public sealed class BackupReader
     public string ClusterId => _head.Level > 0 ? _head.Id : _head.ClusterId;
 
     public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(_head.TakenAt);
+
+    /// <summary>Sentences about what the backup lacks; known once it has been read to its end.</summary>
+    public IReadOnlyList<BackupRemark> Remarks => BackupRemarks.Of(End);
+
+    /// <summary>The last part; empty until it has been read.</summary>
+    internal Generation End { get; private set; } = new();
 
     /// <summary>The format level that a server needs to restore the backup; 0 if none was written.</summary>
     internal int Level => (int)_head.Level;
@@ -75,8 +80,7 @@ public sealed class BackupReader
                 _ahead = ReadStored();
                 return (part, _order.Take(body, _ahead is (BackupPart.State, var next) ? ChannelState.Parser.ParseFrom(next).LastSequence : ulong.MaxValue));
             case BackupPart.State when _order is not null:
-                var state = ChannelStateMachine.Restore(body);
-                _order.RequireAll(state);
+                var state = _order.Compare(body);
                 (_order, _channels, _messages) = (null, _channels + 1, _messages + state.MessageCount);
                 return (part, body);
             case BackupPart.End when _order is null:
@@ -99,6 +103,11 @@ public sealed class BackupReader
         if (Checksum.Crc32C(body) != checksum)
         {
             throw new IOException($"The backup is damaged between {_offset - bytes} and {_offset}.");
+        }
+
+        if (part == BackupPart.End)
+        {
+            End = Generation.Parser.ParseFrom(body);
         }
 
         _copy?.Write(header);

@@ -83,6 +83,11 @@ public sealed class BackupRepository(IBackupFolder folder)
         var bytes = generation.ToByteArray();
         await folder.WriteAsync($"{Generations}/{name}", (byte[])[.. bytes, .. SHA256.HashData(bytes)]);
         var added = new AddedGeneration(new SavedGeneration(ReadAsync, name, generation), writer.WrittenBytes + bytes.Length, Removed: 0);
+        if (writer.LacksStreams)
+        {
+            return added;
+        }
+
         try
         {
             return added with { Removed = await PruneAsync([.. names, name], keep, present, warn) };

@@ -4,6 +4,8 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
+using Bayou.Records.Encryption;
+using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
 
@@ -22,6 +24,28 @@ internal sealed class BatchOrder(string channel)
     /// <summary>The sequence after the last one that has come.</summary>
     public ulong Next => _runs.Count == 0 ? 1 : _runs[^1].Last + 1;
 
+    /// <summary>The sum of <see cref="DigestOf"/> for all that has come.</summary>
+    public ulong Digest { get; private set; }
+
+    /// <summary>
+    /// Sums up the sequence, time, subject and plain length of each message, so neither batch borders nor keys change it. The contents have their own
+    /// checksums. A hash of them would need the key, and would let anyone with an encrypted backup test a guess. Backups store the result, so it never changes.
+    /// </summary>
+    public static ulong DigestOf(in RecordBatch batch)
+    {
+        var digest = 0UL;
+        foreach (var record in batch)
+        {
+            var length = record.Payload.Length - (record.IsEncrypted ? PayloadCipher.OverheadBytes : 0);
+            digest += Mix(Mix(Mix(record.Sequence) + (ulong)record.Timestamp) + (((ulong)Checksum.Crc32C(record.Subject) << 32) | (uint)length));
+        }
+
+        return digest;
+
+        // The odd number is 2^64 divided by the golden ratio.
+        static ulong Mix(ulong value) => (value ^ (value >> 29)) * 0x9E3779B97F4A7C15;
+    }
+
     /// <summary>Takes the next batches, and returns them without the sequences that came before or lie beyond <paramref name="last"/>.</summary>
     /// <exception cref="IOException">The bytes are no sound batches.</exception>
     public ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> batches, ulong last = ulong.MaxValue)
@@ -34,6 +58,7 @@ internal sealed class BatchOrder(string channel)
             if (wanted == new SequenceRange(batch.BaseSequence, batch.LastSequence))
             {
                 cut?.Write(batch.Bytes.Span);
+                Digest += DigestOf(batch);
             }
             else
             {
@@ -45,7 +70,9 @@ internal sealed class BatchOrder(string channel)
 
                 if (wanted.First <= wanted.Last)
                 {
-                    cut.Write(batch.Slice(wanted.First, wanted.Last, Encoding.UTF8.GetByteCount(channel)).Bytes.Span);
+                    var slice = batch.Slice(wanted.First, wanted.Last, Encoding.UTF8.GetByteCount(channel));
+                    cut.Write(slice.Bytes.Span);
+                    Digest += DigestOf(slice);
                 }
             }
 
@@ -56,21 +83,13 @@ internal sealed class BatchOrder(string channel)
         return cut?.WrittenMemory ?? batches;
     }
 
-    /// <summary>Notes sequences whose batches are known to be sound.</summary>
-    public void Note(SequenceRange run)
+    /// <summary>Notes batches that are known to be sound, by their sequences and their digest.</summary>
+    public void Note(IEnumerable<SequenceRange> runs, ulong digest)
     {
-        if (run.First > run.Last || run.Last < Next)
+        Digest += digest;
+        foreach (var run in runs)
         {
-            return;
-        }
-
-        if (_runs.Count > 0 && run.First <= Next)
-        {
-            _runs[^1] = new SequenceRange(_runs[^1].First, run.Last);
-        }
-        else
-        {
-            _runs.Add(run);
+            Note(run);
         }
     }
 
@@ -87,12 +106,38 @@ internal sealed class BatchOrder(string channel)
         return missing + state.CountMessages(next, state.LastSequence);
     }
 
-    /// <exception cref="IOException">The state counts a message that has not come.</exception>
-    public void RequireAll(ChannelStateMachine state)
+    /// <summary>The state as a backup has it: followed by the digest.</summary>
+    public byte[] Seal(ReadOnlySpan<byte> state) => [.. state, .. new SavedDigest { Digest = Digest }.ToByteArray()];
+
+    /// <summary>Compares what has come with the state from a backup, and returns that state. Backups of earlier versions have no digest.</summary>
+    /// <exception cref="IOException">The state counts a message that has not come, or the digest differs.</exception>
+    public ChannelStateMachine Compare(ReadOnlySpan<byte> saved)
     {
+        var state = ChannelStateMachine.Restore(saved);
         if (CountMissing(state) is > 0 and var missing)
         {
             throw new IOException($"The backup lacks {missing} of the {state.MessageCount} messages of {new ChannelName(channel).Described}.");
+        }
+
+        return SavedDigest.Parser.WithDiscardUnknownFields(true).ParseFrom(saved) is { HasDigest: true } promised && promised.Digest != Digest
+            ? throw new IOException($"The messages of {new ChannelName(channel).Described} are not those that were saved: their digest differs.")
+            : state;
+    }
+
+    private void Note(SequenceRange run)
+    {
+        if (run.First > run.Last || run.Last < Next)
+        {
+            return;
+        }
+
+        if (_runs.Count > 0 && run.First <= Next)
+        {
+            _runs[^1] = new SequenceRange(_runs[^1].First, run.Last);
+        }
+        else
+        {
+            _runs.Add(run);
         }
     }
 

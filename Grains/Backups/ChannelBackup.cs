@@ -6,60 +6,89 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Backups;
 
 /// <summary>
-/// Reads the messages of one channel as they are stored, encrypted or not. Trimming continues meanwhile: if a trim overtakes the reading, the trimmed messages
-/// are left out, and the state is captured again.
+/// Reads one channel for a backup: its state, and its messages as they are stored, encrypted or not. A pinned channel stays as it was. Any other changes while
+/// it is read, and so does one whose pin has ended. If messages of the state are gone by then, a later state is captured.
 /// </summary>
 /// <param name="source">The cluster.</param>
 /// <param name="channel">The channel.</param>
-/// <param name="write">Takes batches that were read.</param>
-internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel, Func<ReadOnlyMemory<byte>, Task> write)
+internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel)
 {
     private readonly BatchOrder _order = new(channel.Name);
+    private string? _pin = channel.Pin.Length > 0 ? channel.Pin : null;
+    private ChannelStateMachine? _state;
+    private ReadOnlyMemory<byte> _captured;
     private ulong _next;
 
-    /// <summary>Pieces of an earlier backup that need not be read, in the order of their sequences, and what takes them in place of their batches.</summary>
-    public (IReadOnlyList<Piece> Pieces, Func<Piece, Task>? Take) Kept { get; init; } = ([], null);
+    public ChannelStateMachine State => _state ?? throw new InvalidOperationException("The channel has not been captured.");
 
-    /// <summary>Passes all messages on, and returns the state that goes with them.</summary>
-    public async Task<ReadOnlyMemory<byte>> CopyAsync(ReadOnlyMemory<byte> captured)
+    /// <summary>Whether the channel was pinned, and its state is a later one.</summary>
+    public bool IsLate => _pin is null && channel.Pin.Length > 0;
+
+    /// <summary>Reads the state; false if the channel has been deleted.</summary>
+    public async Task<bool> CaptureAsync()
     {
-        var state = ChannelStateMachine.Restore(captured.Span);
-
-        // A stream begins with the trimmed messages that it keeps for their ids.
-        _next = channel.KeepsIds ? 1 : state.FirstSequence;
-        foreach (var piece in Kept.Pieces)
+        var captured = await source.CaptureAsync(channel.Name, channel.Group, _pin);
+        if (captured.IsEmpty && _pin is not null)
         {
-            await ReadToAsync(piece.First - 1);
-            await Kept.Take!(piece);
-            _order.Note(new SequenceRange(piece.First, piece.Last));
+            _pin = null;
+            captured = await source.CaptureAsync(channel.Name, channel.Group, pin: null);
+        }
+
+        if (!captured.IsEmpty)
+        {
+            (_captured, _state) = (captured, ChannelStateMachine.Restore(captured.Span));
+        }
+
+        return !captured.IsEmpty;
+    }
+
+    public Task<ReadOnlyMemory<byte>> ReadAsync(ulong first, ulong last) => source.ReadAsync(channel.Name, channel.Group, first, last, _pin);
+
+    /// <summary>Passes all messages on, and returns the state that goes with them, as a backup has it.</summary>
+    /// <param name="write">Takes batches that were read.</param>
+    /// <param name="kept">Pieces of an earlier backup that need not be read, in the order of their sequences.</param>
+    /// <param name="keep">Takes these in place of their batches.</param>
+    public async Task<byte[]> CopyAsync(Func<ReadOnlyMemory<byte>, Task> write, IEnumerable<Piece>? kept = null, Func<Piece, Task>? keep = null)
+    {
+        // A stream begins with the trimmed messages that it keeps for their ids.
+        _next = channel.KeepsIds ? 1 : State.FirstSequence;
+        foreach (var piece in kept ?? [])
+        {
+            await ReadToAsync(piece.First - 1, write);
+            await keep!(piece);
+            _order.Note([new SequenceRange(piece.First, piece.Last)], piece.Digest);
             _next = piece.Last + 1;
         }
 
-        while (true)
+        await ReadToAsync(State.LastSequence, write);
+        while (_order.CountMissing(State) > 0)
         {
-            await ReadToAsync(state.LastSequence);
-            if (_order.CountMissing(state) == 0)
-            {
-                return captured;
-            }
-
-            if (await source.CaptureAsync(channel.Name, channel.Group) is not { IsEmpty: false } later)
+            var before = _captured;
+            _pin = null;
+            if (!await CaptureAsync())
             {
                 // The channel was deleted while it was read, so it is empty in the backup.
-                state.Apply(new ChannelCommand { Trim = new Trim { FirstSequence = state.LastSequence + 1, Bytes = state.Bytes } });
-                return state.Save();
+                State.Apply(new ChannelCommand { Trim = new Trim { FirstSequence = State.LastSequence + 1, Bytes = State.Bytes } });
+                return _order.Seal(State.Save());
             }
 
-            (captured, state) = (later, ChannelStateMachine.Restore(later.Span));
-            _next = Math.Max(_next, state.FirstSequence);
+            if (_captured.Span.SequenceEqual(before.Span))
+            {
+                throw new ChannelNotReadException($"its server counts {_order.CountMissing(State)} messages that it cannot read");
+            }
+
+            _next = Math.Max(_next, State.FirstSequence);
+            await ReadToAsync(State.LastSequence, write);
         }
+
+        return _order.Seal(_captured.Span);
     }
 
-    private async Task ReadToAsync(ulong last)
+    private async Task ReadToAsync(ulong last, Func<ReadOnlyMemory<byte>, Task> write)
     {
         while (_next <= last)
         {
-            var messages = await source.ReadAsync(channel.Name, channel.Group, _next, last);
+            var messages = await ReadAsync(_next, last);
             if (messages.IsEmpty)
             {
                 _next = last + 1;
@@ -67,7 +96,7 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel, 
             }
 
             await write(_order.Take(messages, last));
-            _next = _order.Next;
+            _next = Math.Max(_next + 1, _order.Next);
         }
     }
 }

@@ -22,13 +22,41 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
     private const int LargestInlineState = 1024;
 
+    /// <summary>A server that restarts loses its pins. Another try reads only what is new since the one before.</summary>
+    private const int MaxTries = 3;
+
     private readonly ArrayBufferWriter<byte> _batches = new();
+    private bool _hasLostPins;
 
     public long WrittenBytes { get; private set; }
 
+    /// <summary>Whether the generation lacks a stream that exists, so that older generations may have its only copy.</summary>
+    public bool LacksStreams { get; private set; }
+
     public async Task<Generation> WriteAsync(string pattern, Generation? former)
     {
-        var listed = Generation.Parser.ParseFrom((await source.ListAsync(pattern)).Span);
+        for (var tries = 1; ; tries++)
+        {
+            var listed = Generation.Parser.ParseFrom((await source.PinAsync(pattern)).Span);
+            try
+            {
+                former = await WriteAsync(pattern, listed, former);
+            }
+            finally
+            {
+                await source.ReleaseAsync(listed.Id);
+            }
+
+            if (!_hasLostPins || tries == MaxTries)
+            {
+                return former;
+            }
+        }
+    }
+
+    private async Task<Generation> WriteAsync(string pattern, Generation listed, Generation? former)
+    {
+        (_hasLostPins, LacksStreams) = (false, false);
         var saved = (former?.Channels ?? []).Select(static channel => channel.Name).ToHashSet(StringComparer.Ordinal);
         if (listed.Channels.FirstOrDefault(channel => channel.IsUnfinished && saved.Contains(channel.Name) && !IsMoving(channel)) is { } unfinished)
         {
@@ -44,15 +72,26 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
         // A group's number stands for one channel within its cluster only.
         var known = (former?.Head.Cluster == listed.Head.Cluster ? former.Channels : []).ToDictionary(static channel => (channel.Name, channel.Group));
-        var generation = new Generation { Head = listed.Head, Pattern = pattern };
+        var generation = new Generation { Head = listed.Head, Pattern = pattern, Remarks = { listed.Remarks } };
+        if (listed is { Id: "", Remarks.Count: 0 })
+        {
+            generation.Remarks.Add(BackupRemarks.OlderServer(name: null));
+        }
+
         foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
         {
-            // A channel may be deleted before its turn comes.
-            if (await source.CaptureAsync(channel.Name, channel.Group) is { IsEmpty: false } captured)
+            var earlier = known.GetValueOrDefault((channel.Name, channel.Group));
+            var absence = channel.Absence.Length > 0 ? channel.Absence : await TryAddAsync(generation, channel, earlier);
+            if (absence is not null)
             {
-                await WriteAsync(channel, captured, known.GetValueOrDefault((channel.Name, channel.Group)));
-                generation.Channels.Add(channel);
+                CarryOver(generation, channel, earlier, former?.Head.TakenAt ?? 0, absence);
             }
+        }
+
+        // Channels that were read as they changed may have messages under a key that has come since the list.
+        if ((listed.Id.Length == 0 || _hasLostPins) && Generation.Parser.ParseFrom((await source.ListAsync(pattern)).Span).Head is var head)
+        {
+            (head.TakenAt, generation.Head) = (listed.Head.TakenAt, head);
         }
 
         return generation;
@@ -62,11 +101,53 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
     private static bool IsMoving(SavedChannel channel) =>
         !StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).Allows(StreamUse.Find);
 
-    private async Task WriteAsync(SavedChannel channel, ReadOnlyMemory<byte> captured, SavedChannel? former)
+    /// <summary>Adds a channel, unless it has been deleted. Returns why it cannot be read; null if it can.</summary>
+    private async Task<string?> TryAddAsync(Generation generation, SavedChannel channel, SavedChannel? earlier)
     {
-        var first = ChannelStateMachine.Restore(captured.Span);
-        var kept = former is null ? [] : await FindKeptAsync(former, first);
-        var state = await new ChannelBackup(source, channel, AddAsync) { Kept = (kept, KeepAsync) }.CopyAsync(captured);
+        var copy = new ChannelBackup(source, channel);
+        try
+        {
+            if (await copy.CaptureAsync())
+            {
+                generation.Channels.Add(await WriteAsync(new SavedChannel(channel) { Pin = "" }, copy, earlier));
+            }
+        }
+        catch (ChannelNotReadException exception)
+        {
+            _batches.ResetWrittenCount();
+            return exception.Message;
+        }
+
+        if (copy.IsLate)
+        {
+            _hasLostPins = true;
+            generation.Remarks.Add(BackupRemarks.Late(channel));
+        }
+
+        return null;
+    }
+
+    /// <summary>Takes a channel that cannot be read from the generation before. It gets its present settings, which clash with no other stream's.</summary>
+    private void CarryOver(Generation generation, SavedChannel channel, SavedChannel? earlier, long formerTime, string reason)
+    {
+        if (earlier is null || !BackupRepository.PiecesOf(earlier).All(IsPresent))
+        {
+            LacksStreams = true;
+            generation.Remarks.Add(BackupRemarks.Missing(channel, reason));
+            return;
+        }
+
+        var carried = new SavedChannel(earlier) { Creation = channel.Creation, TakenAt = earlier.TakenAt > 0 ? earlier.TakenAt : formerTime };
+        generation.Channels.Add(carried);
+        generation.Remarks.Add(BackupRemarks.CarriedOver(carried, reason));
+    }
+
+    private bool IsPresent(Piece piece) => present.GetValueOrDefault(BackupRepository.PathOf(piece)) == piece.Bytes;
+
+    private async Task<SavedChannel> WriteAsync(SavedChannel channel, ChannelBackup copy, SavedChannel? former)
+    {
+        var first = copy.State;
+        var state = await copy.CopyAsync(AddAsync, former is null ? [] : await FindKeptAsync(former, copy), KeepAsync);
         await EndPieceAsync(channel, first);
         if (state.Length > LargestInlineState)
         {
@@ -74,8 +155,10 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
         }
         else
         {
-            channel.State = ByteString.CopyFrom(state.Span);
+            channel.State = ByteString.CopyFrom(state);
         }
+
+        return channel;
 
         Task AddAsync(ReadOnlyMemory<byte> batches)
         {
@@ -90,10 +173,14 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
         }
     }
 
-    /// <summary>The pieces that still serve. One that has lost half of its messages is read again, so that deleted messages do not stay for ever.</summary>
-    private async Task<List<Piece>> FindKeptAsync(SavedChannel former, ChannelStateMachine state)
+    /// <summary>
+    /// The pieces that still serve. One that has lost half of its messages is read again, so that deleted messages do not stay for ever. So is one of an
+    /// earlier version, which has no digest and may have overlaps.
+    /// </summary>
+    private async Task<List<Piece>> FindKeptAsync(SavedChannel former, ChannelBackup copy)
     {
-        var kept = former.Pieces.Where(piece => piece.Last <= state.LastSequence && present.GetValueOrDefault(BackupRepository.PathOf(piece)) == piece.Bytes
+        var state = copy.State;
+        var kept = former.Pieces.Where(piece => piece.HasDigest && piece.Last <= state.LastSequence && IsPresent(piece)
             && state.CountMessages(piece.First, piece.Last) is > 0 and var held && 2 * held >= piece.Messages).ToList();
 
         // Only the newest sequences can have been used again, so one piece that is found unchanged vouches for all before it.
@@ -104,7 +191,7 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
         return kept;
 
-        async Task<bool> IsUnchangedAsync(Piece piece) => StoredBatches.In(await source.ReadAsync(former.Name, former.Group, piece.Last, piece.Last))
+        async Task<bool> IsUnchangedAsync(Piece piece) => StoredBatches.In(await copy.ReadAsync(piece.Last, piece.Last))
             .Any(batch => batch.LastSequence == piece.Last && batch.Timestamp == piece.Timestamp);
     }
 
@@ -115,6 +202,7 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
             var piece = await PutAsync(_batches.WrittenMemory);
             (piece.First, piece.Last, piece.Timestamp) = (first.BaseSequence, batches[^1].LastSequence, batches[^1].Timestamp);
             piece.Messages = state.CountMessages(piece.First, piece.Last);
+            piece.Digest = batches.Aggregate(0UL, static (digest, batch) => digest + BatchOrder.DigestOf(batch));
             channel.Pieces.Add(piece);
             _batches.ResetWrittenCount();
         }

@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -26,6 +26,9 @@ public sealed class SavedGeneration
 
     /// <summary>Bytes of all its pieces, also of those that it shares.</summary>
     public long Bytes => Content.Channels.SelectMany(BackupRepository.PiecesOf).Sum(static piece => piece.Bytes);
+
+    /// <summary>Sentences about what it lacks.</summary>
+    public IReadOnlyList<BackupRemark> Remarks => BackupRemarks.Of(Content);
 
     internal Generation Content { get; }
 
@@ -78,18 +81,15 @@ public sealed class SavedGeneration
                 var path = BackupRepository.PathOf(piece);
                 var result = results[path] = results.GetValueOrDefault(path) ?? await CheckAsync(channel, piece);
                 faults.AddRange(result.Fault is null ? [] : [result.Fault]);
-                foreach (var run in result.Runs)
-                {
-                    order.Note(run);
-                }
+                order.Note(result.Runs, result.Digest);
             }
 
             try
             {
-                var state = ChannelStateMachine.Restore((await ReadStateAsync(channel)).Span);
+                var state = await ReadStateAsync(channel);
                 if (faults.Count == before)
                 {
-                    order.RequireAll(state);
+                    order.Compare(state.Span);
                 }
             }
             catch (IOException exception) when (exception is not BackupNotReadException)
@@ -108,7 +108,7 @@ public sealed class SavedGeneration
         foreach (var channel in Content.Channels)
         {
             var state = await ReadStateAsync(channel);
-            var (machine, order) = (ChannelStateMachine.Restore(state.Span), new BatchOrder(channel.Name));
+            var (last, order) = (ChannelState.Parser.ParseFrom(state.Span).LastSequence, new BatchOrder(channel.Name));
             await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
             if (isStateFirst)
             {
@@ -117,21 +117,21 @@ public sealed class SavedGeneration
 
             foreach (var piece in channel.Pieces)
             {
-                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, order.Take(await _read(channel, piece), machine.LastSequence), cancellation);
+                await BackupPartHeader.WriteAsync(target, BackupPart.Messages, order.Take(await _read(channel, piece), last), cancellation);
             }
 
-            order.RequireAll(machine);
+            order.Compare(state.Span);
             if (!isStateFirst)
             {
                 await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
             }
         }
 
-        await BackupPartHeader.WriteAsync(target, BackupPart.End, ReadOnlyMemory<byte>.Empty, cancellation);
+        await BackupPartHeader.WriteAsync(target, BackupPart.End, new Generation { Remarks = { Content.Remarks } }.ToByteArray(), cancellation);
     }
 
     private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
-        new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) } });
+        new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) }, Remarks = { Content.Remarks } });
 
     private async Task<ReadOnlyMemory<byte>> ReadStateAsync(SavedChannel channel) =>
         channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;
@@ -142,16 +142,17 @@ public sealed class SavedGeneration
         {
             var order = new BatchOrder(channel.Name);
             order.Take(await _read(channel, piece));
-            return new CheckedPiece(order.Runs, Fault: null);
+            return new CheckedPiece(order.Runs, order.Digest, Fault: null);
         }
         catch (IOException exception) when (exception is not BackupNotReadException)
         {
-            return new CheckedPiece([], exception.Message);
+            return new CheckedPiece([], Digest: 0, exception.Message);
         }
     }
 }
 
 /// <summary>The result of reading a piece of messages.</summary>
 /// <param name="Runs">Its sequences.</param>
+/// <param name="Digest">Its share of the channel's digest.</param>
 /// <param name="Fault">Why it cannot be used; null if it is sound.</param>
-public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, string? Fault);
+public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, ulong Digest, string? Fault);

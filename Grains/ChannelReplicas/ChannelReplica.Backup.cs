@@ -44,6 +44,14 @@ public sealed partial class ChannelReplica
     internal Task<bool> HasIdsBeforeAsync(ulong sequence) =>
         _replica.QueryAsync(() => _stream is not null && TailReader.Current?.HasIdsBefore(sequence, NowNanoseconds) != false);
 
+    /// <summary>On the channel's worker: keeps the applied state and its messages readable.</summary>
+    internal PinnedChannel Pin() => new(Name.Value, _machine.Save(), _log.Pin())
+    {
+        AppliedIndex = _replica.AppliedIndex,
+        FirstSequence = _machine.FirstSequence,
+        IdsSince = TailReader.Current?.HasIdsBefore(_machine.FirstSequence, NowNanoseconds) != false ? WindowStart : null,
+    };
+
     /// <summary>Opens a reader at a sequence. With <paramref name="withTrimmed"/> it also reads trimmed messages of the duplicate window. Any thread.</summary>
     internal IBatchReader OpenAt(ulong first, bool withTrimmed)
     {

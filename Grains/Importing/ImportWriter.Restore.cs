@@ -149,7 +149,7 @@ public sealed partial class ImportWriter
             var key = stream.Mirror is null ? origin.Key : CopyMarks.MirrorKey;
             if (CopyMarks.Read(machine.Sources, key) is { Origin.Group: > 0 } marks)
             {
-                remains.Sources.Add((marks with { Origin = marks.Origin with { Group = ulong.MaxValue } }).ToRecords(key));
+                remains.Sources.Add((marks with { Origin = marks.Origin with { Group = CopyMarks.RestoredGroup } }).ToRecords(key));
             }
         }
 

@@ -1,9 +1,8 @@
-using System.Buffers;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
-using Bayou.Storage;
 
 namespace Bayou.Grains.Leaders;
 
@@ -13,6 +12,20 @@ public sealed partial class ChannelGrain
     public Task<BatchBytes?> CaptureAsync(ulong group) => LeadAsync(async () =>
         await FindAsync(group) is { } channel ? new BatchBytes(await channel.QueryAsync(static machine => machine.Save())) : null);
 
+    public Task<string?> PinAsync(ulong group, string backup, int round) => ReadStreamAsync((channel, hasStopped) => channel.QueryAsync(_ =>
+    {
+        if (channel.Group.Value != group || channel.IsEnded)
+        {
+            return null;
+        }
+
+        host.Pins.Pin(backup, round, channel, hasStopped);
+        return (string?)host.Services.Peers.Current.OwnName;
+    }));
+
+    public Task<StreamExcerpt?> ReadPinnedAsync(string snapshot, ulong after) =>
+        ReadStreamAsync((channel, _) => host.Pins.ReadExcerptAsync(snapshot, channel.Group, after));
+
     public Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last, bool withIds = false) => LeadAsync(async () =>
     {
         if (await FindAsync(group) is not { } channel)
@@ -21,7 +34,7 @@ public sealed partial class ChannelGrain
         }
 
         var withTrimmed = withIds && first < channel.FirstSequence && await channel.HasIdsBeforeAsync(channel.FirstSequence);
-        return (BatchBytes?)new BatchBytes(await ReadAsync(() => Read(channel.OpenAt(first, withTrimmed), last)));
+        return (BatchBytes?)new BatchBytes(await ReadAsync(() => PinnedChannel.ReadBatches(channel.OpenAt(first, withTrimmed), last, options.BackupReadBytes)));
     });
 
     public Task<HeldMessages?> FindMessagesAsync(ulong group, long? since) => LeadAsync(async () =>
@@ -55,18 +68,4 @@ public sealed partial class ChannelGrain
     }
 
     private Task<T> ReadAsync<T>(Func<T> read) => host.Services.Scheduler.ReadAsync(read);
-
-    private byte[] Read(IBatchReader reader, ulong last)
-    {
-        using (reader)
-        {
-            var messages = new ArrayBufferWriter<byte>(options.BackupReadBytes);
-            while (messages.WrittenCount < options.BackupReadBytes && reader.TryRead(out var batch) && batch.BaseSequence <= last)
-            {
-                messages.Write(batch.Bytes.Span);
-            }
-
-            return messages.WrittenSpan.ToArray();
-        }
-    }
 }

@@ -63,9 +63,15 @@ internal static class StreamInspection
     /// <summary>On the channel's worker.</summary>
     private static StreamStats Read(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, ChannelStateMachine machine, StreamQuestion question)
     {
+        if (question.Pin is { } snapshot && machine.MessageCount > 0)
+        {
+            host.Pins.PinSnapshot(snapshot, channel);
+        }
+
         var group = host.Describe(channel);
         return new StreamStats
         {
+            PinnedCount = question.Pin is null ? null : (long)machine.CountMessages(machine.FirstSequence, machine.LastSequence),
             Messages = machine.MessageCount,
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,

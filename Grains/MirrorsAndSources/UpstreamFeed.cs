@@ -137,8 +137,11 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0);
         if (!isAnother && (isNew || common == after))
         {
+            // An origin from the same backup may still have jobs that are copied. They go, as they would have.
+            var passed = known.Group == CopyMarks.RestoredGroup && !isNew ? Math.Min(_marks.PassedTo, after) : after;
+
             // Only a reader of another cluster keeps the newest time, and would be misled by an old one if the origin leaves this cluster again.
-            await MarkAsync(_marks with { Origin = found, PassedTo = after, Newest = 0 });
+            await MarkAsync(_marks with { Origin = found, PassedTo = passed, Newest = 0 });
             return true;
         }
 

@@ -15,6 +15,9 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>Stands for the key of the origin in a mirror, which has only one.</summary>
     public const string MirrorKey = "mirror ";
 
+    /// <summary>Stands for the group of an origin that was restored into a new store together with the copy.</summary>
+    public const ulong RestoredGroup = ulong.MaxValue;
+
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 

@@ -55,15 +55,17 @@ internal sealed class BackupCommand(AdminConsole console)
         return command;
     }
 
-    /// <summary>Saves the backup, and returns when it was taken and a line about it.</summary>
-    private (DateTimeOffset TakenAt, string Line) Save(Stream answer, string file)
+    private static bool HasFault(IEnumerable<BackupRemark> remarks) => remarks.Any(static remark => remark.IsFault);
+
+    /// <summary>Saves the backup, and returns its reader and a line about it.</summary>
+    private (BackupReader Reader, string Line) Save(Stream answer, string file)
     {
         if (file == StandardOutput)
         {
             using var output = Console.OpenStandardOutput();
             var reader = new BackupReader(answer, output);
             reader.ReadToEnd();
-            return (reader.TakenAt, "");
+            return (reader, "");
         }
 
         var unfinished = file + ".part";
@@ -78,8 +80,11 @@ internal sealed class BackupCommand(AdminConsole console)
                 console.Files.Sync(output);
             }
 
-            console.Files.Replace(unfinished, file);
-            return (reader.TakenAt, $"Saved. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
+            // An older file may have the only copy of what this one lacks.
+            var name = HasFault(reader.Remarks) ? file + ".incomplete" : file;
+            console.Files.Replace(unfinished, name);
+            var place = name == file ? "" : $" as {name}";
+            return (reader, $"Saved{place}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
         }
         catch (IOException)
         {
@@ -90,12 +95,13 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
-        var (file, refusal) = await client.DownloadAsync(Operations.Backup, new BackupQuery { Channel = parse.GetValue(_channel) }, cancellation);
+        var query = new BackupFileQuery { Channel = parse.GetValue(_channel), Partial = true };
+        var (file, refusal) = await client.DownloadAsync(Operations.Backup, query, cancellation);
         await using (file ?? throw new ErrorAnswerException(refusal!))
         {
-            var (takenAt, line) = Save(file, path);
+            var (reader, line) = Save(file, path);
             await console.Output.WriteAsync(line);
-            return await ReportAsync(parse, client, takenAt, cancellation);
+            return await ReportAsync(parse, client, reader.TakenAt, reader.Remarks, cancellation);
         }
     }
 
@@ -108,7 +114,7 @@ internal sealed class BackupCommand(AdminConsole console)
         await console.Output.WriteLineAsync(
             $"Saved generation {generation.Name}. Streams: {generation.Streams.Count}, bytes: {generation.Bytes}, written: {added.WrittenBytes}, "
             + $"generations removed: {added.Removed}");
-        var exitCode = await ReportAsync(parse, client, generation.TakenAt, cancellation);
+        var exitCode = await ReportAsync(parse, client, generation.TakenAt, generation.Remarks, cancellation);
         if (added.PruneFailure is { } failure)
         {
             await console.Errors.WriteLineAsync($"The generation is saved, but old ones were not all removed: {failure}");
@@ -118,9 +124,19 @@ internal sealed class BackupCommand(AdminConsole console)
         return exitCode;
     }
 
-    /// <summary>Tells the cluster of a backup of everything, for its metric. The backup is good even if that fails, as it does with an older server.</summary>
-    private async Task<int> ReportAsync(ParseResult parse, AdminClient client, DateTimeOffset takenAt, CancellationToken cancellation)
+    /// <summary>
+    /// Says what the backup lacks. Tells the cluster of a whole backup of everything, for its metric. The backup is good even if that fails, as it does with an
+    /// older server.
+    /// </summary>
+    private async Task<int> ReportAsync(
+        ParseResult parse, AdminClient client, DateTimeOffset takenAt, IReadOnlyList<BackupRemark> remarks, CancellationToken cancellation)
     {
+        await console.Errors.WriteAsync(BackupPlace.Show(remarks));
+        if (HasFault(remarks))
+        {
+            return AdminExitCode.Refused;
+        }
+
         try
         {
             if (parse.GetValue(_channel) is null or ChannelPattern.All
@@ -140,8 +156,11 @@ internal sealed class BackupCommand(AdminConsole console)
     private async Task<int> VerifyFileAsync(string path)
     {
         await using var file = console.Files.OpenRead(path);
-        var saved = new BackupReader(file).ReadToEnd();
-        await console.Output.WriteLineAsync($"Good. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
+        var reader = new BackupReader(file);
+        var saved = reader.ReadToEnd();
+        await console.Output.WriteLineAsync(
+            $"{(HasFault(reader.Remarks) ? "Incomplete" : "Good")}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
+        await console.Errors.WriteAsync(BackupPlace.Show(reader.Remarks));
         return AdminExitCode.Done;
     }
 
@@ -156,7 +175,7 @@ internal sealed class BackupCommand(AdminConsole console)
         var repository = new BackupRepository(folder);
         var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
         var table = new TextTable("GENERATION", "STREAMS", "BYTES", "STATE");
-        var (results, faults) = (new Dictionary<string, CheckedPiece>(StringComparer.Ordinal), new List<string>());
+        var (results, faults, remarks) = (new Dictionary<string, CheckedPiece>(StringComparer.Ordinal), new List<string>(), new List<string>());
         foreach (var name in names)
         {
             try
@@ -164,7 +183,9 @@ internal sealed class BackupCommand(AdminConsole console)
                 var generation = await repository.OpenAsync(name);
                 var own = verifies ? await generation.VerifyAsync(results) : [];
                 faults.AddRange(own);
-                table.Add(name, $"{generation.Streams.Count}", $"{generation.Bytes}", own.Count > 0 ? "damaged" : verifies ? "good" : "not checked");
+                var state = own.Count > 0 ? "damaged" : HasFault(generation.Remarks) ? "incomplete" : verifies ? "good" : "not checked";
+                table.Add(name, $"{generation.Streams.Count}", $"{generation.Bytes}", state);
+                remarks.AddRange(generation.Remarks.Select(remark => $"{name}: {remark.Text}"));
             }
             catch (IOException exception)
             {
@@ -174,7 +195,7 @@ internal sealed class BackupCommand(AdminConsole console)
         }
 
         await console.Output.WriteAsync(table.ToString());
-        await console.Errors.WriteAsync(string.Concat(faults.Distinct().Select(static fault => fault + "\n")));
+        await console.Errors.WriteAsync(string.Concat(remarks.Concat(faults.Distinct()).Select(static line => line + "\n")));
         return faults.Count == 0 ? AdminExitCode.Done : AdminExitCode.Refused;
     }
 }

@@ -79,6 +79,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         await SubjectConflicts.RequireNoneAsync(missing, cluster);
         await BackupPlace.RequireWholeAsync(missing);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
+        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks));
         foreach (var stream in missing.Split())
         {
             await console.Output.WriteAsync(parse.GetValue(console.DryRun)

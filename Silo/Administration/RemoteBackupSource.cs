@@ -1,5 +1,6 @@
 using System.Net;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Silo.Administration;
@@ -12,13 +13,45 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
 
     private bool _hasAnswered;
 
-    public Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupQuery { Channel = pattern });
+    public Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupListQuery { Channel = pattern });
 
-    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group) =>
-        FetchAsync(Operations.CaptureForBackup, new BackupStateQuery { Channel = channel, Group = group });
+    public Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupListQuery { Channel = pattern, Pin = true });
 
-    public Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last) =>
-        FetchAsync(Operations.ReadForBackup, new BackupMessagesQuery { Channel = channel, Group = group, First = first, Last = last });
+    public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group, string? pin = null) =>
+        FetchOfChannelAsync(Operations.CaptureForBackup, new BackupStateQuery { Channel = channel, Group = group, Pin = pin });
+
+    public Task<ReadOnlyMemory<byte>> ReadAsync(string channel, ulong group, ulong first, ulong last, string? pin = null) =>
+        FetchOfChannelAsync(Operations.ReadForBackup, new BackupMessagesQuery { Channel = channel, Group = group, First = first, Last = last, Pin = pin });
+
+    public async Task ReleaseAsync(string backup)
+    {
+        try
+        {
+            // Also after an interrupt, and only once.
+            if (backup.Length > 0 && await client.DownloadAsync(Operations.ReleaseBackup, new() { Id = backup }, CancellationToken.None) is ({ } file, _))
+            {
+                await file.DisposeAsync();
+            }
+        }
+        catch (Exception exception) when (exception is HttpRequestException or IOException)
+        {
+            // The pins end by themselves. This failure must hide neither a good backup nor the reason why there is none.
+        }
+    }
+
+    /// <summary>A step for one channel. If the cluster answers and cannot serve it, the fault is that channel's.</summary>
+    private async Task<ReadOnlyMemory<byte>> FetchOfChannelAsync<TQuery>(Operation<TQuery> step, TQuery query)
+        where TQuery : class
+    {
+        try
+        {
+            return await FetchAsync(step, query);
+        }
+        catch (ErrorAnswerException refusal) when (refusal.Answer.Status == HttpStatusCode.ServiceUnavailable)
+        {
+            throw new ChannelNotReadException(AdminTables.Refusal(refusal.Answer).TrimEnd('\n', '.'));
+        }
+    }
 
     private async Task<ReadOnlyMemory<byte>> FetchAsync<TQuery>(Operation<TQuery> step, TQuery query)
         where TQuery : class

@@ -29,6 +29,9 @@ internal sealed class BackupPlace
         }
     }
 
+    /// <summary>The remarks of a backup, a line for each.</summary>
+    public static string Show(IEnumerable<BackupRemark> remarks) => string.Concat(remarks.Select(static remark => remark.Text + "\n"));
+
     public Command AddTo(Command command)
     {
         command.Options.Add(_generation);

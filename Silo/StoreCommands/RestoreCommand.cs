@@ -66,6 +66,7 @@ internal static class RestoreCommand
         var (restored, guessed) = (default(BackupSummary), new List<string>());
         await NewStore.FillAsync(target, options, outside.Time, Write, outside.Serializers);
         await output.WriteLineAsync($"Restored into {options.StoreLocation}. {restored.Noun}: {restored.Channels}, messages: {restored.Messages}");
+        await output.WriteAsync(BackupPlace.Show(backup.Remarks));
         foreach (var stream in guessed)
         {
             await output.WriteLineAsync(

@@ -4,12 +4,18 @@ namespace Bayou.Storage.Segments;
 
 /// <summary>
 /// Files whose removal was decided by a trim or a deletion, and which the last checkpoint may still name. They are removed once
-/// a checkpoint without them is durable.
+/// a checkpoint without them is durable, and no backup has them pinned.
 /// </summary>
 internal sealed class CondemnedFiles(IDisk disk)
 {
     private readonly Lock _gate = new();
     private readonly SortedSet<SegmentKey> _keys = new(Comparer<SegmentKey>.Create(Compare));
+
+    /// <summary>The number of pins on each file.</summary>
+    private readonly Dictionary<SegmentKey, int> _pins = [];
+
+    /// <summary>Files that a checkpoint would have removed but for a pin.</summary>
+    private readonly HashSet<SegmentKey> _overdue = [];
 
     /// <summary>Called for each file, under the lock of its channel: it must be short.</summary>
     public Action? Added { get; set; }
@@ -31,6 +37,8 @@ internal sealed class CondemnedFiles(IDisk disk)
         {
             _keys.Remove(key);
             _keys.Remove(new SegmentKey(key.Group, First: 0));
+            _overdue.Remove(key);
+            _overdue.Remove(new SegmentKey(key.Group, First: 0));
         }
     }
 
@@ -40,6 +48,58 @@ internal sealed class CondemnedFiles(IDisk disk)
         lock (_gate)
         {
             _keys.RemoveWhere(key => key.Group == group);
+            _overdue.RemoveWhere(key => key.Group == group);
+        }
+    }
+
+    /// <summary>Keeps files on the disk, whether or not they are condemned, until <see cref="Unpin"/>.</summary>
+    public void Pin(SegmentKey[] files)
+    {
+        lock (_gate)
+        {
+            foreach (var key in files)
+            {
+                _pins[key] = _pins.GetValueOrDefault(key) + 1;
+            }
+        }
+    }
+
+    public void Unpin(SegmentKey[] files)
+    {
+        var isDue = false;
+        lock (_gate)
+        {
+            foreach (var key in files)
+            {
+                if (--_pins[key] == 0)
+                {
+                    _pins.Remove(key);
+                    isDue |= _keys.Contains(key);
+                }
+            }
+        }
+
+        if (isDue)
+        {
+            Added?.Invoke();
+        }
+    }
+
+    /// <summary>Whether any of these files is condemned.</summary>
+    public bool HasAnyOf(SegmentKey[] files)
+    {
+        lock (_gate)
+        {
+            return Array.Exists(files, _keys.Contains);
+        }
+    }
+
+    /// <summary>Whether only a pin has kept a file, so that the last checkpoint is known not to name it.</summary>
+    public bool IsOverdue(SegmentKey key)
+    {
+        lock (_gate)
+        {
+            return _overdue.Contains(key);
         }
     }
 
@@ -64,11 +124,19 @@ internal sealed class CondemnedFiles(IDisk disk)
         {
             lock (_gate)
             {
-                if (isNeeded(key) || !_keys.Remove(key))
+                if (isNeeded(key) || !_keys.Contains(key))
                 {
                     continue;
                 }
 
+                if (_pins.ContainsKey(key))
+                {
+                    _overdue.Add(key);
+                    continue;
+                }
+
+                _keys.Remove(key);
+                _overdue.Remove(key);
                 if (key.IsFolder)
                 {
                     disk.DeleteEmptyDirectory(SegmentKey.FolderOf(key.Group));

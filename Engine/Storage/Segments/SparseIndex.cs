@@ -24,6 +24,13 @@ internal sealed class SparseIndex(long from)
     /// <summary>Adds an entry unchanged.</summary>
     public void Restore(SparseIndexEntry entry) => _entries.Add(entry);
 
+    public SparseIndex Copy()
+    {
+        var copy = new SparseIndex(From);
+        copy._entries.AddRange(_entries);
+        return copy;
+    }
+
     /// <summary>Inserts the entries of an index of the segment's beginning before this index's entries.</summary>
     public void Prepend(SparseIndex beginning)
     {

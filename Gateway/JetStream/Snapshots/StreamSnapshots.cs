@@ -48,14 +48,15 @@ internal sealed class StreamSnapshots(
         }
 
         // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
+        var id = Chance.NewGuid().ToString("N");
         var (places, channel, stats) = await streams.UnlessAbsentAsync(stream!, async () => (
             request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!),
             await FindChannelAsync(stream!),
-            await InspectAsync(stream!, new StreamQuestion(WantsMemory: true))));
+            await InspectAsync(stream!, new StreamQuestion(WantsMemory: true, Pin: id))));
         var info = streams.Describe(stream!, stats);
         answer(ApiAnswer.Write(ApiOperation.StreamSnapshot, new SnapshotResult(info.Config, info.State)));
         var tellEnd = advisories.TellTransfer(name, call, info.State);
-        await SendAsync(request, stream!, info, places, channel, stats?.Memory);
+        await SendAsync(id, request, stream!, info, places, channel, stats);
         tellEnd(null);
     }
 
@@ -88,9 +89,9 @@ internal sealed class StreamSnapshots(
     }
 
     private async Task SendAsync(
-        SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel, StreamMemory? memory)
+        string id, SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel,
+        StreamStats? stats)
     {
-        var id = Chance.NewGuid().ToString("N");
         using var acks = replies.OfferToLeaves($"$JS.SNAPSHOT.ACK.*.{id}.>");
         var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
         try
@@ -101,10 +102,12 @@ internal sealed class StreamSnapshots(
                 Math.Clamp(request.ChunkSize == 0 ? DefaultChunkBytes : request.ChunkSize, 1024, LargestChunkBytes), time);
             await chunks.WaitForReceiverAsync();
             var (first, last) = (info.State.FirstSequence, info.State.LastSequence);
-            var newest = 0ul;
+            var (newest, count, isPinned) = (0UL, 0L, stats?.PinnedCount is not null);
             for (var after = Math.Max(first, 1) - 1; after < last && info.State.Messages > 0;)
             {
-                var excerpt = await LeaderCalls.RetryAsync(
+                var excerpt = isPinned ? await LeaderCalls.RetryAsync(time, () => grains.GetChannel(stream.Channel).ReadPinnedAsync(id, after)) : null;
+                isPinned = excerpt is not null;
+                excerpt ??= await LeaderCalls.RetryAsync(
                     time, () => grains.GetStream(stream.Channel).CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: string.Empty)));
                 if (excerpt is null)
                 {
@@ -116,11 +119,18 @@ internal sealed class StreamSnapshots(
                 {
                     // Decrypted, so that the backup can be read without the server's key.
                     backup.Add(stored.Open(message));
-                    newest = message.Sequence;
+                    (newest, count) = (message.Sequence, count + 1);
                 }
 
                 after = excerpt.Last;
                 await chunks.SendAsync(backup.Output, isLast: false);
+            }
+
+            // The pin stays with its leader. Under another one, a key that was overwritten meanwhile would have neither value in the snapshot.
+            if (!isPinned && count < stats?.PinnedCount)
+            {
+                replies.SendStatus(request.DeliverSubject, "500 Stream Changed During Snapshot");
+                return;
             }
 
             backup.EndMessages(last, UnixTimeOf(info.State.LastTime), isLastThere: newest == last);
@@ -134,7 +144,7 @@ internal sealed class StreamSnapshots(
                 backup.Add(channel);
             }
 
-            if (memory is not null)
+            if (stats?.Memory is { } memory)
             {
                 backup.Add(new ArchivedMemory { Sources = memory.Sources, Schedules = memory.Schedules, OwnWindow = OwnWindow.Read(stream) });
                 await SendGoneIdsAsync(stream, last, backup, chunks);

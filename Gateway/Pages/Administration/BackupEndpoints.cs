@@ -13,18 +13,28 @@ internal sealed class BackupEndpoints(IServiceProvider services)
 
     private IRestoreAdministration Restores => services.GetRequiredService<IRestoreAdministration>();
 
-    public Task<Download> WriteAsync(BackupQuery query)
+    public Task<Download> WriteAsync(BackupFileQuery query)
     {
         var pattern = ChannelEndpoints.CheckPattern(query.Channel);
-        return Task.FromResult(new Download((file, cancellation) => Backups.WriteAsync(pattern, file, cancellation)));
+        return Task.FromResult(new Download((file, cancellation) => Backups.WriteAsync(pattern, query.Partial == true, file, cancellation)));
     }
 
-    public async Task<Download> ListAsync(BackupQuery query) => Download.Of(await Source.ListAsync(ChannelEndpoints.CheckPattern(query.Channel)));
+    public async Task<Download> ListAsync(BackupListQuery query)
+    {
+        var pattern = ChannelEndpoints.CheckPattern(query.Channel);
+        return Download.Of(query.Pin == true ? await Source.PinAsync(pattern) : await Source.ListAsync(pattern));
+    }
 
-    public async Task<Download> CaptureAsync(BackupStateQuery query) => Download.Of(await Source.CaptureAsync(query.Channel, query.Group));
+    public async Task<Download> ReleaseAsync(BackupReleaseQuery query)
+    {
+        await Source.ReleaseAsync(query.Id);
+        return Download.Of(ReadOnlyMemory<byte>.Empty);
+    }
+
+    public async Task<Download> CaptureAsync(BackupStateQuery query) => Download.Of(await Source.CaptureAsync(query.Channel, query.Group, query.Pin));
 
     public async Task<Download> ReadAsync(BackupMessagesQuery query) =>
-        Download.Of(await Source.ReadAsync(query.Channel, query.Group, query.First, query.Last));
+        Download.Of(await Source.ReadAsync(query.Channel, query.Group, query.First, query.Last, query.Pin));
 
     public Task<AdminResult> NoteSavedAsync(BackupSavedRequest request) => request.DryRun ? throw NoDryRun() : Backups.NoteSavedAsync(request.TakenAt);
 
@@ -40,10 +50,28 @@ internal sealed class BackupEndpoints(IServiceProvider services)
     private static AdminRefusedException NoDryRun() => AdminRefusedException.Invalid("This has no dry run.");
 }
 
-public sealed record BackupQuery
+public sealed record BackupFileQuery
 {
     /// <summary>A channel, a stream, or a pattern such as orders.&gt;; all of them if missing.</summary>
     public string? Channel { get; init; }
+
+    /// <summary>Leave out the streams whose servers are down, instead of refusing. The last part of the file names them.</summary>
+    public bool? Partial { get; init; }
+}
+
+public sealed record BackupListQuery
+{
+    /// <inheritdoc cref="BackupFileQuery.Channel"/>
+    public string? Channel { get; init; }
+
+    /// <summary>Keep all that is listed readable as it is at this moment.</summary>
+    public bool? Pin { get; init; }
+}
+
+public sealed record BackupReleaseQuery
+{
+    /// <summary>The id that the list has.</summary>
+    public required string Id { get; init; }
 }
 
 public sealed record BackupStateQuery
@@ -53,6 +81,9 @@ public sealed record BackupStateQuery
 
     /// <summary>As the list names it.</summary>
     public required ulong Group { get; init; }
+
+    /// <summary>As the list names it. Without it, the channel is read as it is now.</summary>
+    public string? Pin { get; init; }
 }
 
 public sealed record BackupMessagesQuery
@@ -66,6 +97,9 @@ public sealed record BackupMessagesQuery
     public ulong First { get; init; }
 
     public ulong Last { get; init; }
+
+    /// <inheritdoc cref="BackupStateQuery.Pin"/>
+    public string? Pin { get; init; }
 }
 
 /// <summary>The content of <c>/bayou/keys</c>.</summary>

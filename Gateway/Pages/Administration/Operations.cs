@@ -212,14 +212,14 @@ public static class Operations
         "mirror/finish", Administrators, "Have clients publish here from now on, and take over the durables and consumers of the other server",
         static (MirrorEndpoints mirror, FinishMirrorRequest request) => mirror.FinishAsync(request));
 
-    public static Operation<BackupQuery> Backup { get; } = File(
+    public static Operation<BackupFileQuery> Backup { get; } = File(
         "backup", Administrators,
         new("Messages and durables, for bayou restore", "The file is whole if the answer is. Its last bytes are those of the part that ends it."),
-        static (BackupEndpoints backups, BackupQuery query) => backups.WriteAsync(query));
+        static (BackupEndpoints backups, BackupFileQuery query) => backups.WriteAsync(query));
 
-    public static Operation<BackupQuery> ListForBackup { get; } = File(
+    public static Operation<BackupListQuery> ListForBackup { get; } = File(
         "backup/list", Administrators, "What a generation of backups is to save",
-        static (BackupEndpoints backups, BackupQuery query) => backups.ListAsync(query));
+        static (BackupEndpoints backups, BackupListQuery query) => backups.ListAsync(query));
 
     public static Operation<BackupStateQuery> CaptureForBackup { get; } = File(
         "backup/state", Administrators, "The state of one channel, for a generation of backups",
@@ -228,6 +228,10 @@ public static class Operations
     public static Operation<BackupMessagesQuery> ReadForBackup { get; } = File(
         "backup/messages", Administrators, "Some messages as they are stored, for a generation of backups",
         static (BackupEndpoints backups, BackupMessagesQuery query) => backups.ReadAsync(query));
+
+    public static Operation<BackupReleaseQuery> ReleaseBackup { get; } = File(
+        "backup/release", Administrators, "Let go of what was pinned for a generation of backups",
+        static (BackupEndpoints backups, BackupReleaseQuery query) => backups.ReleaseAsync(query));
 
     public static Operation<BackupSavedRequest> NoteBackup { get; } = Action(
         "backup/saved", Administrators, "Note that a backup of everything is saved",

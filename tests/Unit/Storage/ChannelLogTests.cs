@@ -154,6 +154,59 @@ public sealed class ChannelLogTests
         Assert.Equal([501UL], ReadAll(log).Select(batch => batch.BaseSequence));
     }
 
+    [Theory]
+    [InlineData("trim")]
+    [InlineData("compaction")]
+    [InlineData("deletion")]
+    public void PinnedMessages_StayReadable_AndTheirFilesGoWithThePin(string loss)
+    {
+        using var disk = new MemoryDisk();
+        using var store = Open(disk);
+        var log = store.OpenLog(Orders);
+        for (var sequence = 1UL; sequence <= 500; sequence++)
+        {
+            log.Append(Batch(sequence, payloadBytes: 300), sequence);
+        }
+
+        var pin = log.Pin();
+        Assert.False(pin.KeepsSpace);
+        log.Append(Batch(501), 501);
+        switch (loss)
+        {
+            case "trim":
+                log.TrimTo(502);
+                break;
+            case "compaction":
+                log.Compact(502, first: 1, last: 501, floor: 501, new Bayou.Storage.Subjects.SequenceSet(), isErasure: false);
+                while (!store.Compact(byteBudget: 1 << 20).IsDone)
+                {
+                    // A piece per call.
+                }
+
+                break;
+            default:
+                log.Delete();
+                break;
+        }
+
+        store.Commit(Write(Orders, Entry(1)));
+        CheckIn(store, applied: 1);
+        Assert.True(pin.KeepsSpace);
+        var (reader, count) = (pin.OpenReader(), 0UL);
+        while (reader.TryRead(out var batch))
+        {
+            Assert.Equal(Batch(++count, payloadBytes: 300).Bytes.ToArray(), batch.Bytes.ToArray());
+        }
+
+        Assert.Equal(500UL, count);
+        reader.Dispose();
+        pin.Dispose();
+
+        // The channel has not changed since the last checkpoint.
+        CheckIn(store, applied: 1);
+        Assert.Equal(loss == "compaction" ? 1 : 0, Segments(disk).Count(static name => !name.EndsWith(".idx", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void TrimmedMessages_AreKeptForThoseWhoAskForThem_UntilATrimSaysOtherwise()
     {

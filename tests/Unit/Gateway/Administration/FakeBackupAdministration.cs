@@ -13,7 +13,7 @@ internal sealed class FakeBackupAdministration : IBackupAdministration
     /// <summary>Text to wait for, and to write instead.</summary>
     public Task<string>? Content { get; init; }
 
-    public async Task WriteAsync(string pattern, Stream target, CancellationToken cancellation)
+    public async Task WriteAsync(string pattern, bool mayLackStreams, Stream target, CancellationToken cancellation)
     {
         if (Failure is not null)
         {

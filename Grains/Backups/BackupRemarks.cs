@@ -1,0 +1,41 @@
+using Bayou.Grains.Interfaces.Identity;
+
+namespace Bayou.Grains.Backups;
+
+/// <summary>The sentences that a backup keeps about what it lacks. The command that makes it shows them, and so do those that check or restore it.</summary>
+internal static class BackupRemarks
+{
+    private const string MayLack = "so a message that moved between streams meanwhile may be missing";
+
+    public static Remark NoMoment => new() { Text = $"The servers did not all pause in time. Each stream is of its own time, {MayLack}.", IsFault = true };
+
+    /// <summary>No fault, since the backup is as good as all that this server could make.</summary>
+    public static Remark OlderServer(string? name) => new()
+    {
+        Text = $"{(name is null ? "The server" : $"Server {name}")} is of an older version. Each stream is of its own time, {MayLack}.",
+    };
+
+    public static Remark Late(SavedChannel channel) => new()
+    {
+        Text = $"The {NameOf(channel)} is of a later time than the others, since its server did not keep it as it was, {MayLack}.",
+        IsFault = true,
+    };
+
+    public static Remark Missing(SavedChannel channel, string reason) => new() { Text = $"The {NameOf(channel)} is missing: {reason}.", IsFault = true };
+
+    public static Remark CarriedOver(SavedChannel channel, string reason) => new()
+    {
+        Text = FormattableString.Invariant(
+            $"The {NameOf(channel)} is as it was at {DateTimeOffset.FromUnixTimeMilliseconds(channel.TakenAt).UtcDateTime:u}: {reason}."),
+        IsFault = true,
+    };
+
+    public static BackupRemark[] Of(Generation backup) => [.. backup.Remarks.Select(static remark => new BackupRemark(remark.Text, remark.IsFault))];
+
+    private static string NameOf(SavedChannel channel) => new ChannelName(channel.Name).Described;
+}
+
+/// <summary>A sentence about what a backup lacks.</summary>
+/// <param name="Text">The sentence.</param>
+/// <param name="IsFault">Whether the command that makes the backup ends with an error for it.</param>
+public sealed record BackupRemark(string Text, bool IsFault);

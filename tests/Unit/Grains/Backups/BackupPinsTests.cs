@@ -1,0 +1,79 @@
+using Bayou.Grains.Replicas;
+using Bayou.Unit.Grains.Consumers;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Backups;
+
+/// <summary>The pins on one silo, and its pause.</summary>
+public sealed class BackupPinsTests
+{
+    private const string Backup = "backup";
+
+    [Fact]
+    public async Task PinnedMessages_StayReadable_WhenTheyAreRemoved()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        using var pins = PinsOf(fixture, fixture.Time);
+        await fixture.PublishAsync("s.1", "s.2", "s.3", "s.4");
+        await fixture.RemoveAsync(3, "deleted");
+        await PinAsync(fixture, pins);
+        await fixture.PublishAsync("s.5");
+        await fixture.RemoveAsync(4, "trimmed");
+        var excerpt = await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 0);
+        Assert.Equal([1UL, 2, 4], excerpt!.Messages.Select(static message => message.Sequence));
+        Assert.False(pins.Release(Backup), "The last excerpt has not ended the pin.");
+    }
+
+    [Fact]
+    public async Task Pin_EndsWhenItsBackupIsIdle()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var time = new FakeTimeProvider();
+        using var pins = PinsOf(fixture, time);
+        await PinAsync(fixture, pins);
+        for (var i = 0; i < 3; i++)
+        {
+            time.Advance(TimeSpan.FromSeconds(110));
+            Assert.NotNull(pins.FindState(Backup, fixture.Channel.Group));
+        }
+
+        time.Advance(TimeSpan.FromSeconds(130));
+        Assert.Null(pins.FindState(Backup, fixture.Channel.Group));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Pause_MovesThePinUp_AndHoldsPublishersUntilItIsEndedOrRunsOut(bool isEnded)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var time = new FakeTimeProvider();
+        using var pins = PinsOf(fixture, time);
+        await PinAsync(fixture, pins);
+        await fixture.PublishAsync("s.1");
+        var replica = Assert.Single((await pins.PauseAsync(Backup, round: 1))!);
+        Assert.Equal((true, replica.Term), (replica.HasMessages, replica.PinnedTerm));
+        Assert.Null(await pins.PauseAsync("another", round: 1));
+
+        var published = fixture.PublishAsync("s.2");
+        time.Advance(isEnded ? TimeSpan.Zero : TimeSpan.FromMilliseconds(100));
+        Assert.False(isEnded && published.IsCompleted);
+        Assert.Equal(isEnded, pins.Resume(Backup, round: 1));
+        await published;
+
+        // Calls of that round that were held up on their way change nothing.
+        await PinAsync(fixture, pins);
+        Assert.Null(await pins.PauseAsync(Backup, round: 1));
+        Assert.Equal(1UL, (await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 0))!.Last);
+    }
+
+    private static BackupPins PinsOf(ConsumerFixture fixture, TimeProvider time) =>
+        new(fixture.Host.Services with { Time = time }, fixture.Host.Workers, fixture.Host.Registry);
+
+    private static Task<bool> PinAsync(ConsumerFixture fixture, BackupPins pins) => fixture.Channel.QueryAsync(_ =>
+    {
+        pins.Pin(Backup, round: 1, fixture.Channel, hasStopped: false);
+        return true;
+    });
+}
