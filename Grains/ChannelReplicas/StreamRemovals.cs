@@ -1,5 +1,4 @@
 using Bayou.Grains.Channels.Log;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
