@@ -1,7 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Replicas;
-using Bayou.Records;
 
 namespace Bayou.Grains.Backups;
 
@@ -32,7 +31,7 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
     /// <summary>Longer than a failover takes.</summary>
     private static readonly TimeSpan PinTimeout = TimeSpan.FromSeconds(6);
 
-    private readonly string _id = Chance.NewGuid().ToString("N");
+    private readonly string _id = host.Services.Random.GetHexString(32, lowercase: true);
 
     /// <summary>The result for each group that was to be pinned.</summary>
     private readonly Dictionary<ulong, PinResult> _results = [];
@@ -74,7 +73,7 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
             if (!isAlone && replicas is null)
             {
                 // Publishers get their turn, and two backups that have met do not meet again.
-                await Task.Delay(BackupPins.LongestPause * (2 + (2 * Chance.Random.NextDouble())), time);
+                await Task.Delay(BackupPins.LongestPause * (2 + (2 * host.Services.Random.NextDouble())), time);
             }
         }
 
