@@ -2,7 +2,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
-using Bayou.Replication;
 using Google.Protobuf;
 
 namespace Bayou.Grains.RegionMoves;
