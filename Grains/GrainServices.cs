@@ -16,6 +16,7 @@ using Bayou.Grains.Restores;
 using Bayou.Grains.Sessions;
 using Bayou.Links;
 using Bayou.Records.Encryption;
+using Bayou.Records.Jobs;
 using Bayou.Replication;
 using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,6 +50,7 @@ public static class GrainServices
         // Made by the container, so that the container disposes of it.
         services.AddSingleton(_ => store);
         services.TryAddSingleton<LimitCounts>();
+        services.TryAddSingleton<StandingJobs>();
         services.AddSingleton(static provider => new QuotaTrackers(
             provider.GetRequiredService<IGrainFactory>,
             provider.GetService<IStorageQuotas>,
@@ -71,6 +73,7 @@ public static class GrainServices
             provider.GetService<PayloadCipher>())
         {
             Quotas = provider.GetRequiredService<QuotaTrackers>(),
+            Jobs = provider.GetRequiredService<StandingJobs>(),
         });
         return services.AddSingleton<IChannelPorts>(provider => provider.GetRequiredService<ReplicaHost>());
     }

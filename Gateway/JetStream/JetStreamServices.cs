@@ -10,6 +10,7 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records.Encryption;
+using Bayou.Records.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -59,6 +60,7 @@ public static class JetStreamServices
             provider.GetRequiredService<HubLines>(),
             provider.GetRequiredService<CurrentSettings>(),
             new(provider.GetRequiredService<IGrainFactory>(), new StoredMessages(jetStream.Encryption), provider.GetRequiredService<TimeProvider>()),
+            provider.GetRequiredService<StandingJobs>(),
             provider.GetRequiredService<IHostApplicationLifetime>(),
             provider.GetRequiredService<ILogger<Outboxes>>());
         provider.GetRequiredService<ClientGate>().KeepShutUntil(outboxes.Opened);

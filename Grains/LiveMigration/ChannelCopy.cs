@@ -11,7 +11,7 @@ namespace Bayou.Grains.LiveMigration;
 /// Copies one channel that this silo leads: subscribes on the other server from the last local message on, and acknowledges messages once they are durable. Any
 /// change on either side ends the copy with an exception, and a new copy continues.
 /// </summary>
-internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, PayloadCipher? cipher, Action<ulong> onReplyLost)
+internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, PayloadCipher? cipher, Action<ulong> onReplyLost, Action onProgress)
 {
     /// <summary>Enough messages to hide the time that a sync takes, yet few enough to use little memory if they are large.</summary>
     private const int MaxInFlight = 256;
@@ -34,6 +34,12 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
                 MaxInFlight = MaxInFlight,
             });
             cursor.OnSubscribed();
+            if (channel.MessageCount == 0)
+            {
+                // An empty channel may get no message that would show that all is well.
+                onProgress();
+            }
+
             await FollowAsync(feed, cursor, stopping);
         }
     }
@@ -55,6 +61,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
             await channel.CopyAsync(ImportedBatches.Encode(places, _nameBytes, term: 0, cipher));
             places.FindAll(static place => place.LosesReply).ForEach(place => onReplyLost(place.Message.Sequence));
             await feed.AcknowledgeAsync(taken);
+            onProgress();
         }
     }
 

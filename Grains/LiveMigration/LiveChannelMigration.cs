@@ -2,11 +2,12 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Jobs;
 using Bayou.Grains.Replicas;
 using Bayou.Import;
 using Bayou.Import.RunningServer;
-using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Records.Jobs;
 using Bayou.Replication;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -15,193 +16,148 @@ namespace Bayou.Grains.LiveMigration;
 
 /// <summary>
 /// Keeps the copies of another server's channels up to date. Every silo copies the channels that it leads, so a new leader goes on behind the last message that
-/// is here. Checks for work once a second.
+/// is here.
 /// </summary>
 public sealed partial class LiveChannelMigration(
-    ReplicaHost host, StreamingOptions streaming, TimeProvider time, ILogger<LiveChannelMigration> logger, PayloadCipher? cipher = null) : BackgroundService
+    ReplicaHost host, StreamingOptions streaming, IHostApplicationLifetime application, ILogger<LiveChannelMigration> logger, PayloadCipher? cipher = null)
+    : LeaderJobs(host, application)
 {
     /// <summary>Prefix of client ids on the other server.</summary>
     internal const string ClientPrefix = "bayou-mirror-";
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    /// <summary>The place of the jobs that list and create channels. Those that connect and copy have place 0.</summary>
+    private const int Preparing = 1;
+
+    private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(1);
 
     private readonly MirrorOptions _options = streaming.Mirror!;
     private readonly SourceMonitor? _monitor = streaming.Mirror!.Monitoring is { } address ? new SourceMonitor(address) : null;
-    private readonly Dictionary<GroupId, Running> _copies = [];
+
+    /// <summary>Channels are created one at a time, so that thousands of them do not flood the metadata.</summary>
+    private readonly SemaphoreSlim _creating = new(1);
+
+    /// <summary>A channel that was finished must not become a copy again after it is deleted.</summary>
+    private readonly HashSet<string> _finished = new(StringComparer.Ordinal);
 
     /// <summary>The wanted channels of the other server; without its monitoring, the channels that the configuration names.</summary>
-    private readonly HashSet<string> _names = streaming.Mirror!.Monitoring is null ? [.. streaming.Mirror!.Channels] : [];
+    private volatile string[] _names = streaming.Mirror!.Monitoring is null ? [.. streaming.Mirror!.Channels] : [];
 
-    private readonly HashSet<string> _finished = [];
-
-    /// <summary>The last problem of each channel, or of the other server under an empty name, so that each problem is logged once.</summary>
-    private readonly Dictionary<string, string> _troubles = new(StringComparer.Ordinal);
-
-    private SourceSession? _session;
+    private IEnumerable<ChannelReplica> LedCopies =>
+        Host.Channels.Where(static channel => channel is { IsLeading: true, IsEnded: false, Mirror: MirrorStage.Copying, Stream: null });
 
     public override void Dispose()
     {
         _monitor?.Dispose();
+        _creating.Dispose();
         base.Dispose();
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    private protected override IEnumerable<Job> ListJobs()
     {
+        if (_monitor is { } monitor)
+        {
+            yield return new Step(this, JobKey.All, Preparing, (_, end) => ListChannelsAsync(monitor, end));
+        }
+
+        if (LedCopies.Any())
+        {
+            yield return new Step(this, JobKey.All, place: 0, CopyOverOneSessionAsync);
+        }
+
+        _finished.UnionWith(Host.Channels.Where(static channel => channel.Mirror == MirrorStage.Finished).Select(static channel => channel.Name.Value));
+        foreach (var name in _names.Where(name => (IsMissing(name) && !_finished.Contains(name)) || FindUnmarked(name) is not null))
+        {
+            yield return new Step(this, name, Preparing, (_, end) => PrepareAsync(name, end));
+        }
+    }
+
+    private bool IsMissing(string name) => Host.Registry.PlacementOf(new ChannelName(name)) is null;
+
+    /// <summary>The channel, if this silo has to mark it as a copy: it is none yet, and this silo leads it or no leader is known.</summary>
+    private ChannelReplica? FindUnmarked(string name) =>
+        Host.FindChannel(new ChannelName(name)) is { Mirror: MirrorStage.None } channel && (channel.IsLeading || channel.LeaderName is null) ? channel : null;
+
+    private async Task ListChannelsAsync(SourceMonitor monitor, CancellationToken end) =>
+        _names = [.. _names.Union((await monitor.ListChannelsAsync(end)).Where(_options.Includes), StringComparer.Ordinal)];
+
+    /// <summary>Creates a channel and marks it as a copy, as far as this silo can.</summary>
+    private async Task PrepareAsync(string name, CancellationToken end)
+    {
+        if (IsMissing(name))
+        {
+            await CreateAsync(name, end);
+        }
+
         try
         {
-            await host.Registry.Encryption.Settled.WaitAsync(stoppingToken);
-            while (true)
+            if (FindUnmarked(name) is { } channel)
             {
-                await Task.Delay(Pause, time, stoppingToken);
-                if (host.IsFormed)
-                {
-                    await TryAsync("", () => FollowAsync(stoppingToken));
-                }
+                await channel.BeginMirrorAsync(1);
+            }
+        }
+        catch (ReplicaUnavailableException exception) when (exception.Reason == ReplicaUnavailability.OutOfOrder)
+        {
+            // The channel has messages of its own, which no retry changes.
+            throw new SourceException(exception.Message, exception);
+        }
+    }
+
+    private async Task CreateAsync(string name, CancellationToken end)
+    {
+        await _creating.WaitAsync(end);
+        try
+        {
+            if ((await Host.Metadata.CreateChannelAsync(name, streaming.MaxChannels, Host.Services.Options.Replicas)).Error is { } error)
+            {
+                throw new SourceException($"it cannot be created here: {error}");
             }
         }
         finally
         {
-            await EndAsync(static _ => true);
-            await DisconnectAsync();
+            _creating.Release();
         }
     }
 
-    private async Task FollowAsync(CancellationToken stopping)
+    /// <summary>Copies the channels that this silo leads, for as long as the other server knows one session.</summary>
+    private async Task CopyOverOneSessionAsync(JobStatus status, CancellationToken end)
     {
-        await EndAsync(static copy => copy.IsOver);
-        await Task.WhenAll(host.Channels.Where(IsNew).Select(channel => TryAsync(channel.Name.Value, () => channel.BeginMirrorAsync(1))));
-        List<ChannelReplica> due = [.. host.Channels.Where(channel =>
-            channel is { IsLeading: true, Mirror: MirrorStage.Copying, Stream: null } && !_copies.ContainsKey(channel.Group))];
-        if (due.Count > 0 || _copies.Count > 0)
-        {
-            var session = await ConnectAsync(stopping);
-            due.ForEach(channel => _copies.Add(channel.Group, Begin(channel, session, stopping)));
-        }
-        else
-        {
-            await DisconnectAsync();
-        }
-
-        if (_monitor is not null)
-        {
-            _names.UnionWith((await _monitor.ListChannelsAsync(stopping)).Where(_options.Includes));
-        }
-
-        // A channel whose mirror was finished must not become a mirror again after it is deleted.
-        _finished.UnionWith(host.Channels.Where(static channel => channel.Mirror == MirrorStage.Finished).Select(static channel => channel.Name.Value));
-        foreach (var name in _names.Where(name => !_finished.Contains(name) && host.Registry.PlacementOf(new ChannelName(name)) is null))
-        {
-            await TryAsync(name, () => CreateAsync(name));
-        }
-    }
-
-    /// <summary>Whether this silo has to turn the channel into a mirror: it is not one yet, and this silo leads it or no leader is known.</summary>
-    private bool IsNew(ChannelReplica channel) => channel.Mirror == MirrorStage.None
-        && _names.Contains(channel.Name.Value) && (channel.IsLeading || channel.LeaderName is null);
-
-    private async Task CreateAsync(string name)
-    {
-        var created = await host.Metadata.CreateChannelAsync(name, streaming.MaxChannels, host.Services.Options.Replicas);
-        if (created.Error is { } error)
-        {
-            throw new SourceException($"it cannot be created here: {error}");
-        }
-    }
-
-    private Running Begin(ChannelReplica channel, SourceSession session, CancellationToken stopping)
-    {
-        var end = CancellationTokenSource.CreateLinkedTokenSource(session.Ended, stopping);
-        var copy = new ChannelCopy(channel, session, cipher, sequence => LogReplyLost(sequence, channel.Name.Value));
-        return new Running(channel, end, TryAsync(channel.Name.Value, () => copy.RunAsync(end.Token)));
-    }
-
-    private async Task EndAsync(Predicate<Running> isMeant)
-    {
-        foreach (var copy in _copies.Values.Where(copy => isMeant(copy)).ToList())
-        {
-            await copy.End.CancelAsync();
-            await copy.Task;
-            copy.End.Dispose();
-            _copies.Remove(copy.Channel.Group);
-        }
-    }
-
-    /// <summary>Returns the current session if the other server still knows it, or else a new one.</summary>
-    private async Task<SourceSession> ConnectAsync(CancellationToken stopping)
-    {
-        if (_session is not null)
-        {
-            try
-            {
-                await _session.PingAsync();
-                return _session;
-            }
-            catch (SourceException)
-            {
-                await DisconnectAsync();
-            }
-        }
-
-        var client = $"{ClientPrefix}{host.Services.Store.Identity.Silo:N}";
-        return _session = await SourceSession.ConnectAsync(_options.Servers, streaming.MirroredClusterId, client, stopping);
-    }
-
-    private async Task DisconnectAsync()
-    {
-        if (_session is { } session)
-        {
-            _session = null;
-            await session.DisposeAsync();
-        }
-    }
-
-    /// <summary>Runs an action and logs its failure; the next round retries it.</summary>
-    private async Task TryAsync(string channel, Func<Task> act)
-    {
+        var client = $"{ClientPrefix}{Host.Services.Store.Identity.Silo:N}";
+        await using var session = await SourceSession.ConnectAsync(_options.Servers, streaming.MirroredClusterId, client, end);
+        status.Proceed();
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(session.Ended, end);
+        var copying = CreateSupervisor().RunAsync(() => LedCopies.Select(channel => new Copy(this, channel, session, cipher)), nextChange: null, over.Token);
         try
         {
-            await act();
-            Note(channel, "");
+            while (!copying.IsCompleted)
+            {
+                await Task.Delay(PingInterval, Time, over.Token);
+                await session.PingAsync();
+            }
         }
-        catch (OperationCanceledException)
+        catch (Exception exception) when (exception is SourceException or OperationCanceledException)
         {
-            // The copy was cancelled, or its session has ended.
+            // The next try opens another session, and reports it if that fails.
         }
-        catch (ReplicaUnavailableException exception) when (exception.Reason is not (ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.DiskNearlyFull))
+        finally
         {
-            // Another silo leads now, or will soon.
-        }
-        catch (Exception exception)
-        {
-            Note(channel, exception is SourceException or ReplicaUnavailableException ? exception.Message : exception.ToString());
+            await over.CancelAsync();
+            await copying;
         }
     }
 
-    private void Note(string channel, string trouble)
+    private void LogStanding(string channel, string reason)
     {
-        lock (_troubles)
+        if (channel == JobKey.All)
         {
-            if (_troubles.GetValueOrDefault(channel, "") == trouble)
-            {
-                return;
-            }
-
-            _troubles[channel] = trouble;
-        }
-
-        if (trouble.Length == 0)
-        {
-            LogWell(_options.Servers[0].Host);
-        }
-        else if (channel.Length == 0)
-        {
-            LogTrouble(trouble);
+            LogTrouble(reason);
         }
         else
         {
-            LogChannelTrouble(channel, trouble);
+            LogChannelTrouble(channel, reason);
         }
     }
+
+    private void LogResumed() => LogWell(_options.Servers[0].Host);
 
     [LoggerMessage(2401, LogLevel.Warning, "Mirror failed, retrying: {Trouble}")]
     private partial void LogTrouble(string trouble);
@@ -215,9 +171,33 @@ public sealed partial class LiveChannelMigration(
     [LoggerMessage(2403, LogLevel.Information, "Mirror of {Host} resumed")]
     private partial void LogWell(string host);
 
-    /// <summary>A running copy of a channel.</summary>
-    private sealed record Running(ChannelReplica Channel, CancellationTokenSource End, Task Task)
+    /// <summary>Repeats an action for as long as it is listed.</summary>
+    private sealed class Step(LiveChannelMigration migration, string channel, int place, Func<JobStatus, CancellationToken, Task> act)
+        : SiloJob(new(JobKind.ChannelMigration, channel, place), version: 0, peer: null)
     {
-        public bool IsOver => Task.IsCompleted || !Channel.IsLeading || Channel.IsEnded || Channel.Mirror == MirrorStage.Finished;
+        public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+        {
+            await act(status, end);
+            return false;
+        }
+
+        public override void LogStanding(string reason) => migration.LogStanding(Key.Stream, reason);
+
+        public override void LogResumed() => migration.LogResumed();
+    }
+
+    /// <summary>Copies the messages of one channel.</summary>
+    private sealed class Copy(LiveChannelMigration migration, ChannelReplica channel, SourceSession session, PayloadCipher? cipher)
+        : ChannelJob(channel, new(JobKind.ChannelMigration, channel.Name.Value), version: 0, peer: null)
+    {
+        public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+        {
+            await new ChannelCopy(Channel, session, cipher, sequence => migration.LogReplyLost(sequence, Key.Stream), status.Proceed).RunAsync(end);
+            return false;
+        }
+
+        public override void LogStanding(string reason) => migration.LogStanding(Key.Stream, reason);
+
+        public override void LogResumed() => migration.LogResumed();
     }
 }

@@ -44,7 +44,11 @@ internal sealed class UpstreamReader(
         {
             try
             {
-                await (isResumed ? external.RewindAsync() : Task.CompletedTask);
+                if (isResumed)
+                {
+                    await external.RewindAsync();
+                }
+
                 return await external.ReadAsync(after, since, report.LastTimestamp, report.Origin.Created, end);
             }
             finally
@@ -53,7 +57,7 @@ internal sealed class UpstreamReader(
             }
         }
 
-        // A new origin has no leader for a moment, and an old one gets another now and then.
+        // The call is repeated because the origin may have no leader yet, or may be changing it.
         var excerpt = await LeaderCalls.RetryAsync(time, TryReadAsync, end) ?? throw Fail(new(IsMissing: true), $"There is no stream {origin.Name}.");
         Show(new SourceStats(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())) { HasWrongConsumer = _hasWrongConsumer });
         return excerpt;
@@ -81,7 +85,7 @@ internal sealed class UpstreamReader(
         return message;
     }
 
-    /// <summary>Reads what a prepared consumer selects, and moves that consumer up to the position. The report is what acknowledges.</summary>
+    /// <summary>Reads what a prepared consumer selects, and moves that consumer up to the position. Only the report acknowledges messages.</summary>
     private async Task<StreamExcerpt?> ReadByConsumerAsync(IStreamGrain source, ulong after, CopyReport report, bool isResumed)
     {
         if (await source.InspectConsumersAsync(origin.Consumer) is not { } consumers)
@@ -94,7 +98,7 @@ internal sealed class UpstreamReader(
             throw Fail(new(IsMissing: true) { LacksConsumer = true }, $"Stream {origin.Name} has no consumer {origin.Consumer}.");
         }
 
-        // Such a consumer may have clients, whose messages a copy would take away. Earlier versions read by any, and what they have begun goes on.
+        // A copy would take messages away from the clients of an unsuitable consumer. Earlier versions allowed that, so a copy that has begun goes on.
         _hasWrongConsumer = !suitsCopies(consumer.Settings);
         if (_hasWrongConsumer && after == 0)
         {
@@ -117,7 +121,7 @@ internal sealed class UpstreamReader(
     private InvalidOperationException Fail(SourceStats stats, string reason)
     {
         _channel = null;
-        Show(stats);
+        Show(stats with { Trouble = reason });
         return new InvalidOperationException(reason);
     }
 

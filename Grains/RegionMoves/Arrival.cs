@@ -30,6 +30,9 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
     /// <summary>The messages of the held stream; null before it is held.</summary>
     private Extent? _held;
 
+    /// <summary>Called after each round of copying.</summary>
+    public required Action OnProgress { get; init; }
+
     /// <summary>Whether this try has asked the old home to hold its clients up.</summary>
     public bool HasAskedToHold { get; private set; }
 
@@ -121,7 +124,7 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         {
             (begun, _pageCount) = (time.GetTimestamp(), 0);
             await CopyAsync(end);
-            channel.Feeds = [];
+            OnProgress();
         }
         while (time.GetElapsedTime(begun) > ShortRound && _pageCount > FewPages);
     }

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Records.Jobs;
 using Bayou.Replication;
 using Bayou.Replication.Balance;
 using Bayou.Replication.Peers;
@@ -171,6 +172,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     /// <summary>Tracks the storage that accounts have left; null if no account has limits.</summary>
     internal QuotaTrackers? Quotas { get; init; }
+
+    /// <summary>The jobs of this server that make no progress.</summary>
+    internal StandingJobs Jobs { get; init; } = new();
 
     /// <summary>Services for the replicas of this silo.</summary>
     internal ReplicaServices Services => _services;

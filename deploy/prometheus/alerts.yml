@@ -13,6 +13,9 @@ groups:
         for: 1m
       - alert: BayouStreamStopped
         expr: bayou_streaming_replicas_stopped > 0
+      - alert: BayouJobStands
+        expr: bayou_jobs_standing > 0
+        for: 10m
       - alert: BayouPeerLost
         expr: bayou_streaming_peers_alive < bayou_streaming_peers
         for: 5m

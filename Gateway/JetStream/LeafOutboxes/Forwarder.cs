@@ -2,6 +2,7 @@ using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
@@ -13,8 +14,8 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="outbox">The stream.</param>
 /// <param name="maxInFlight">The longest burst.</param>
 /// <param name="time">The clock for timeouts.</param>
-/// <param name="show">Gets the reason why the next message is not stored at the hub, or null once it is.</param>
-internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider time, Action<HubLine, string?> show)
+/// <param name="status">Gets the reason why the next message is not stored at the hub.</param>
+internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider time, JobStatus status)
 {
     /// <summary>The wait for the next ack, before and after the hub has shown that it has read the burst.</summary>
     private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(1);
@@ -22,7 +23,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     private static readonly TimeSpan LongestSearch = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>For so long the hub's duplicate window is trusted, which is two minutes by default.</summary>
+    /// <summary>The hub is trusted to remember an id for this long. Its duplicate window is two minutes by default.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(20);
 
     private readonly AccountLine _line = new(() => (outbox.Api.Router, outbox.Api.Replies));
@@ -64,8 +65,16 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
                 hub.Count(storedCount);
             }
 
-            show(hub, problem is null ? null : $"message {waiting[storedCount].Sequence} of {outbox.Name} waits: {problem}");
-            await Task.Delay(problem is null ? TimeSpan.Zero : Pause, time, end);
+            if (problem is null)
+            {
+                status.Proceed();
+                end.ThrowIfCancellationRequested();
+            }
+            else
+            {
+                status.Stand($"message {waiting[storedCount].Sequence} of {outbox.Name} waits: {problem}");
+                await Task.Delay(Pause, time, end);
+            }
         }
     }
 
@@ -84,7 +93,11 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             var doubted = waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
             foreach (var (place, message) in doubted.Index())
             {
-                await (search.Knows(message) ? Task.CompletedTask : search.PrepareAsync(doubted.Skip(place), end));
+                if (!search.Knows(message))
+                {
+                    await search.PrepareAsync(doubted.Skip(place), end);
+                }
+
                 if (await search.HasAsync(message, end))
                 {
                     _acks.NoteStored(message.Sequence);
@@ -156,7 +169,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         });
     }
 
-    /// <summary>Waits for the next acks; false if none comes. On a slow line the silence may be that of messages which are still on their way.</summary>
+    /// <summary>Waits for the next acks; false if none comes. Waits again once the hub has read all messages, since the connection may be slow.</summary>
     private async Task<bool> HearAsync(HubLine hub, CancellationToken end)
     {
         if (await _acks.ReadAsync(AckWait, end))

@@ -13,7 +13,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 {
     private const int MaxLookups = 32;
 
-    /// <summary>Lookups that take longer are followed by a single one: the size of an answer is not known, and all of them share one timeout.</summary>
+    /// <summary>After lookups that took longer than this, only one is sent at a time: the answers may be large, and share one timeout.</summary>
     private static readonly TimeSpan Quick = TimeSpan.FromSeconds(1);
 
     /// <summary>The sequence of the last message that was found in each stream. Later messages of the outbox follow it.</summary>
@@ -51,7 +51,11 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     /// <exception cref="IOException">The hub cannot say now.</exception>
     public async Task<bool> HasAsync(StoredMessage message, CancellationToken end)
     {
-        await (Knows(message) ? Task.CompletedTask : PrepareAsync([message], end));
+        if (!Knows(message))
+        {
+            await PrepareAsync([message], end);
+        }
+
         if (_subjects[message.Subject] is not ({ } stream, { } last))
         {
             return false;
@@ -59,7 +63,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 
         var (wanted, low, high) = (ForwardedId.Of(outbox, message), _found.GetValueOrDefault(stream) + 1, ulong.MaxValue);
 
-        // The subject ends before the message, or with one of another site, behind which nothing can be found.
+        // The subject's last message is older than ours, or comes from another site. Either way a search cannot find ours.
         if (last.Id != wanted && ForwardedId.SequenceIn(outbox, last.Id) <= message.Sequence)
         {
             return false;

@@ -1,139 +1,79 @@
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
+using Bayou.Records;
+using Bayou.Records.Jobs;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
-/// <summary>Keeps an outbox for each remote that has <c>forward</c>, and forwards it while this server has the connection and the turn.</summary>
+/// <summary>Keeps an outbox for each remote with <c>forward</c>. Forwards it while this server is connected to the hub and is the chosen forwarder.</summary>
 /// <param name="streamsKnown">Completes when streams can be made.</param>
 /// <param name="find">Finds the JetStream of an account.</param>
 /// <param name="hubs">The connections.</param>
 /// <param name="settings">The remotes.</param>
 /// <param name="services">The services of the outboxes.</param>
-/// <param name="application">Tells of a stop before the silo stops, which waits for calls that are under way.</param>
+/// <param name="standing">Gets the reason why an outbox is not forwarded.</param>
+/// <param name="application">Signals a stop early enough to end all calls, for which the silo would wait.</param>
 /// <param name="logger">The log.</param>
 internal sealed partial class Outboxes(
-    Task streamsKnown, Func<string, JetStreamApi> find, HubLines hubs, CurrentSettings settings, OutboxServices services, IHostApplicationLifetime application,
-    ILogger<Outboxes> logger) : BackgroundService
+    Task streamsKnown, Func<string, JetStreamApi> find, HubLines hubs, CurrentSettings settings, OutboxServices services, StandingJobs standing,
+    IHostApplicationLifetime application, ILogger<Outboxes> logger) : BackgroundService
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
-
-    private readonly Dictionary<LeafRemote, Running> _running = new(ReferenceEqualityComparer.Instance);
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>
+    /// Completes with a remote's first try to open its outbox. Also serves as the version of its job: connections know their remote by reference, so equal
+    /// settings are not enough.
+    /// </summary>
+    private readonly ConditionalWeakTable<LeafRemote, TaskCompletionSource> _firstTries = [];
 
     /// <summary>Completes when the outboxes of the start exist, or have been refused. Messages that are published earlier may be lost.</summary>
     public Task Opened => _opened.Task;
+
+    private IEnumerable<LeafRemote> Remotes => settings.Options.Leaves.Remotes.Where(static remote => remote.Forward is not null);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
         await streamsKnown.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (!end.IsCancellationRequested)
+        var supervisor = new JobSupervisor(standing, services.Time, Chance.Random);
+        await supervisor.RunAsync(() => ListJobs(supervisor), () => hubs.Changed, end.Token);
+    }
+
+    private List<OutboxJob> ListJobs(JobSupervisor supervisor)
+    {
+        List<OutboxJob> jobs = [.. Remotes.Select(remote => new OutboxJob(this, remote, _firstTries.GetOrCreateValue(remote), supervisor, hubs, logger))];
+        if (jobs.TrueForAll(static job => job.HasTried))
         {
-            var changed = hubs.Changed;
-            await FollowAsync([.. settings.Options.Leaves.Remotes.Where(static remote => remote.Forward is not null)], end.Token);
-            await Task.WhenAll(_running.Values.Select(static running => running.Tried.Task));
             _opened.TrySetResult();
-            await changed.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await FollowAsync([], end.Token);
+        return jobs;
     }
 
-    private async Task FollowAsync(LeafRemote[] remotes, CancellationToken end)
-    {
-        foreach (var (remote, running) in _running.Where(pair => !remotes.Contains(pair.Key, ReferenceEqualityComparer.Instance)).ToList())
-        {
-            _running.Remove(remote);
-            await running.End.CancelAsync();
-            await running.Work;
-            running.End.Dispose();
-            if (!end.IsCancellationRequested && !Array.Exists(remotes, now => (now.Account, now.Forward!.Stream) == (remote.Account, remote.Forward!.Stream)))
-            {
-                LogLeft(logger, remote.Forward!.Stream, remote.Account);
-            }
-        }
+    /// <summary>Whether an outbox can still be used: its stream has not been deleted, and no reload has replaced its account.</summary>
+    private bool IsUsable(Outbox outbox, LeafRemote remote) => outbox.Exists && outbox.Api == find(remote.Account);
 
-        foreach (var remote in remotes.Where(remote => !_running.ContainsKey(remote)))
-        {
-            var running = _running[remote] = new Running(remote, CancellationTokenSource.CreateLinkedTokenSource(end));
-            running.Work = KeepAsync(running, running.End.Token);
-        }
+    private async Task<Outbox> OpenAsync(LeafRemote remote, CancellationToken end)
+    {
+        var options = remote.Forward!;
+        var outbox = await Outbox.OpenAsync(find(remote.Account), options, settings.Options.MaxPayloadBytes, services).WaitAsync(end);
+        LogOpened(logger, options.Subjects, remote.Account, options.Stream, remote);
+        return outbox;
     }
 
-    /// <summary>Opens the outbox, also after it was deleted, and forwards over one connection after the other.</summary>
-    private async Task KeepAsync(Running running, CancellationToken end)
+    private Forwarder CreateForwarder(Outbox outbox, LeafRemote remote, JobStatus status) => new(outbox, remote.Forward!.MaxInFlight, services.Time, status);
+
+    private void WarnIfLeft(LeafRemote remote)
     {
-        var (remote, options) = (running.Remote, running.Remote.Forward!);
-        (Outbox Outbox, Forwarder Forwarder)? open = null;
-        while (!end.IsCancellationRequested)
+        if (!Remotes.Any(now => HubLines.JobOf(now) == HubLines.JobOf(remote)))
         {
-            var changed = hubs.Changed;
-            var hub = hubs.Find(remote);
-            try
-            {
-                if (open?.Outbox is not { Exists: true } known || known.Api != find(remote.Account))
-                {
-                    var outbox = await Outbox.OpenAsync(find(remote.Account), options, settings.Options.MaxPayloadBytes, services).WaitAsync(end);
-                    open = (outbox, new Forwarder(outbox, options.MaxInFlight, services.Time, (line, problem) => Show(running, line, problem)));
-                    LogOpened(logger, options.Subjects, remote.Account, options.Stream, remote);
-                    Show(running, hub, problem: null);
-                }
-
-                running.Tried.TrySetResult();
-                if (hub is not null)
-                {
-                    await ForwardAsync(open.Value.Forwarder, hub, end);
-                    continue;
-                }
-            }
-            catch (Exception exception)
-            {
-                // Whatever has failed, messages would wait for ever without another try.
-                Show(running, hub, end.IsCancellationRequested ? null : $"the stream {options.Stream} cannot be used: {exception.Message}");
-                running.Tried.TrySetResult();
-            }
-
-            await changed.WaitAsync(Pause, services.Time, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            LogLeft(logger, remote.Forward!.Stream, remote.Account);
         }
-
-        running.Tried.TrySetResult();
-    }
-
-    /// <summary>Forwards until the connection has ended, or the turn has gone to another server.</summary>
-    private async Task ForwardAsync(Forwarder forwarder, HubLine hub, CancellationToken end)
-    {
-        using var turn = CancellationTokenSource.CreateLinkedTokenSource(end);
-        var forwarding = forwarder.RunAsync(hub, turn.Token);
-        for (var changed = hubs.Changed; hub.IsOurs && !forwarding.IsCompleted; changed = hubs.Changed)
-        {
-            await Task.WhenAny(forwarding, changed);
-        }
-
-        var isOver = !forwarding.IsCompleted || end.IsCancellationRequested;
-        await turn.CancelAsync();
-        try
-        {
-            await forwarding;
-        }
-        catch (OperationCanceledException) when (isOver)
-        {
-            hub.Problem = null;
-        }
-    }
-
-    /// <summary>Shows a problem on the monitoring pages, and logs it once.</summary>
-    private void Show(Running running, HubLine? hub, string? problem)
-    {
-        hub?.Problem = problem;
-        if (problem is not null && problem != running.Logged)
-        {
-            LogProblem(logger, running.Remote, problem);
-        }
-
-        running.Logged = problem;
     }
 
     [LoggerMessage(3260, LogLevel.Information, "Messages on {Subjects} in account {Account} are stored in {Stream} and forwarded to {Remote}")]
@@ -145,13 +85,91 @@ internal sealed partial class Outboxes(
     [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} in account {Account} is no longer forwarded, but stores its subjects until it is deleted")]
     private static partial void LogLeft(ILogger logger, string stream, string account);
 
-    private sealed record Running(LeafRemote Remote, CancellationTokenSource End)
+    /// <summary>Opens the outbox of one remote, also after it was deleted, and forwards it over one connection after the other.</summary>
+    private sealed class OutboxJob(Outboxes owner, LeafRemote remote, TaskCompletionSource firstTry, JobSupervisor supervisor, HubLines hubs, ILogger logger)
+        : Job(HubLines.JobOf(remote), firstTry.Task, remote.ToString())
     {
-        /// <summary>Completes with the first attempt to open the outbox.</summary>
-        public TaskCompletionSource Tried { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private (Outbox Outbox, Forwarder Forwarder)? _open;
+        private Task _hubsChanged = Task.CompletedTask;
 
-        public Task Work { get; set; } = Task.CompletedTask;
+        public bool HasTried => firstTry.Task.IsCompleted;
 
-        public string? Logged { get; set; }
+        public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+        {
+            try
+            {
+                var forwarder = await OpenAsync(status, end);
+                _hubsChanged = hubs.Changed;
+                if (hubs.Find(remote) is { } hub)
+                {
+                    await ForwardAsync(forwarder, hub, end);
+                }
+
+                return false;
+            }
+            catch (Exception exception) when (exception is IOException || exception.IsFailedCall())
+            {
+                throw new IOException($"the stream {remote.Forward!.Stream} cannot be used: {exception.Message}", exception);
+            }
+        }
+
+        /// <summary>Stops waiting when a hub has connected, or this server may have become the forwarder.</summary>
+        public override async Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end)
+        {
+            await Task.WhenAny(_hubsChanged, Task.Delay(usual, time, end));
+            _hubsChanged = hubs.Changed;
+        }
+
+        public override Task CloseAsync()
+        {
+            owner.WarnIfLeft(remote);
+            return Task.CompletedTask;
+        }
+
+        public override void LogStanding(string reason) => LogProblem(logger, remote, reason);
+
+        private async Task<Forwarder> OpenAsync(JobStatus status, CancellationToken end)
+        {
+            try
+            {
+                if (_open is not { } open || !owner.IsUsable(open.Outbox, remote))
+                {
+                    var outbox = await owner.OpenAsync(remote, end);
+                    _open = open = (outbox, owner.CreateForwarder(outbox, remote, status));
+                    status.Proceed();
+                }
+
+                return open.Forwarder;
+            }
+            finally
+            {
+                if (firstTry.TrySetResult())
+                {
+                    supervisor.Wake();
+                }
+            }
+        }
+
+        /// <summary>Forwards until the connection has ended, or another server has become the forwarder.</summary>
+        private async Task ForwardAsync(Forwarder forwarder, HubLine hub, CancellationToken end)
+        {
+            using var turn = CancellationTokenSource.CreateLinkedTokenSource(end);
+            var forwarding = forwarder.RunAsync(hub, turn.Token);
+            for (var changed = hubs.Changed; hub.IsOurs && !forwarding.IsCompleted; changed = hubs.Changed)
+            {
+                await Task.WhenAny(forwarding, changed);
+            }
+
+            var isOver = !forwarding.IsCompleted;
+            await turn.CancelAsync();
+            try
+            {
+                await forwarding;
+            }
+            catch (OperationCanceledException) when (isOver)
+            {
+                // The next try looks for another connection.
+            }
+        }
     }
 }

@@ -75,6 +75,8 @@ internal static class JetStreamMetrics
         Write(text, OfStreams, streams);
         Write(text, OfSources, [.. streams.SelectMany(static stream => (stream.Item.Sources ?? []).Select(source =>
             (source, $"{stream.Labels},{Label("source_name", source.Name)}")))]);
+        PrometheusText.WriteGauge(text, "jetstream_stream_job_standing", "1 for each job of the stream that makes no progress.",
+            streams.SelectMany(static stream => LabelStandingJobs(stream.Item).Select(job => ($"{stream.Labels},{job}", (double?)1))));
         var consumers = streams.SelectMany(static stream => (stream.Item.ConsumerDetail ?? []).Select(consumer =>
             (Item: consumer, Labels: $"{stream.Labels},{Label("consumer_name", consumer.Name)}"))).ToList();
         Write(text, OfConsumers, consumers);
@@ -91,6 +93,18 @@ internal static class JetStreamMetrics
         {
             PrometheusText.WriteGauge(text, $"jetstream_{name}", help, items.Select(one => (one.Labels, read(one.Item))));
         }
+    }
+
+    /// <summary>The labels of each reason in a stream's info. Two sources with the same name and reason make one series.</summary>
+    private static IEnumerable<string> LabelStandingJobs(StreamDetail stream)
+    {
+        (string? Peer, string? Reason)[] jobs =
+        [
+            .. (stream.Sources ?? []).Append(stream.Mirror).Select(static origin => (origin?.Name, origin?.Error?.Description)),
+            (stream.Move?.Cluster, stream.Move?.Problem),
+        ];
+        return jobs.Where(static job => job.Reason is not null).Distinct()
+            .Select(static job => $"{Label("peer", job.Peer ?? "")},{Label("reason", job.Reason!)}");
     }
 
     /// <summary>Seconds since the last activity. Both times are wall-clock times, as clients see them.</summary>

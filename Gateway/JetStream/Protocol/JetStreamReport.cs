@@ -115,6 +115,9 @@ internal sealed record StreamDetail
 
     public IReadOnlyList<SourceInfo>? Sources { get; init; }
 
+    /// <summary>For the metrics alone: <c>/jsz</c> keeps the fields of nats-server.</summary>
+    internal MoveInfo? Move { get; init; }
+
     public string? StreamRaftGroup { get; init; }
 
     /// <summary>Consumers are in the group of their stream. Each gets a name of its own for it, since tools tell consumers apart by that.</summary>
@@ -130,6 +133,7 @@ internal sealed record StreamDetail
         ConsumerDetail = consumers,
         Mirror = info.Mirror,
         Sources = info.Sources,
+        Move = info.Move,
         StreamRaftGroup = options.HasGroups ? info.Cluster?.RaftGroup : null,
         ConsumerRaftGroups = options.HasGroups && info.Cluster?.RaftGroup is { } group
             ? consumers?.Select(consumer => new ConsumerGroup(consumer.Name, $"{group}-{consumer.Name}")).ToList()

@@ -47,6 +47,23 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, await _servers.ConnectAsync(shop), Count);
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_message_that_waits_has_the_same_reason_on_all_pages()
+    {
+        const string Reason = "message 1 of $FORWARD waits: the hub has no stream for its subject, or does not permit it";
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await SellAsync(till, 1, 1);
+
+        await shop.WaitForPageAsync("/leafz", static page => page.ToString().Contains(Reason, StringComparison.Ordinal));
+        Assert.Equal(Reason, (await shop.GetPageAsync("/healthz?details=true")).GetProperty("standing_jobs")[0].GetProperty("reason").GetString());
+
+        await centre.CreateAsync("SALES");
+        await ExpectAsync(centre, till, 1);
+        await shop.WaitForPageAsync("/healthz?details=true", static page => !page.TryGetProperty("standing_jobs", out _));
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task A_line_of_fifty_kilobits_carries_each_message_once()
     {

@@ -141,7 +141,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
     [GeneratedRegex(@"^bayou(\.[a-z]+)+$", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex DottedName();
 
-    [GeneratedRegex("bayou_(gateway|streaming|storage)_[a-z_]+", RegexOptions.ExplicitCapture, 1000)]
+    [GeneratedRegex("bayou_(gateway|jobs|streaming|storage)_[a-z_]+", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex OwnName();
 
     [GeneratedRegex("(bayou|dotnet)_[a-z_]+", RegexOptions.ExplicitCapture, 1000)]

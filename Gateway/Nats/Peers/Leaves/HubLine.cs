@@ -1,6 +1,8 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
@@ -13,6 +15,13 @@ public sealed class HubLines
 
     /// <summary>Completes when a remote has connected or lost its connection, when turns may have changed, and after a reload.</summary>
     public Task Changed => _registry.HubsChanged;
+
+    /// <summary>Names the job that forwards the outbox of a remote that has <c>forward</c>.</summary>
+    public static JobKey JobOf(LeafRemote remote) => new(JobKind.Outbox, new ChannelKey(remote.Account, remote.Forward!.Stream).ToString());
+
+    /// <summary>Why the outbox of a connection's remote is not forwarded; null if it is, or if there is none.</summary>
+    internal static string? FindProblem(LeafConnection leaf, StandingJobs jobs) =>
+        leaf.Remote is { Forward: not null } remote ? jobs.FindReason(JobOf(remote)) : null;
 
     /// <summary>Finds the connection of a remote; null if there is none, or if it is the turn of another server of the cluster.</summary>
     public HubLine? Find(LeafRemote remote) =>
@@ -32,13 +41,6 @@ public sealed class HubLine
 
     /// <summary>The hub's JetStream domain; empty for none.</summary>
     public string Domain => _hub.Terms.Domain;
-
-    /// <summary>Why the next message does not get into a stream of the hub, for the monitoring pages; null if nothing is wrong.</summary>
-    public string? Problem
-    {
-        get => _hub.ForwardProblem;
-        set => _hub.ForwardProblem = value;
-    }
 
     /// <summary>Counts messages that the hub has stored.</summary>
     public void Count(int count) => _hub.ForwardedCount += count;

@@ -39,9 +39,6 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>Messages of an outbox that the hub has stored.</summary>
     public long ForwardedCount { get; set; }
 
-    /// <inheritdoc cref="HubLine.Problem"/>
-    public string? ForwardProblem { get; set; }
-
     /// <summary>The read loop, once the connection is served.</summary>
     public ConnectionReader? Reader { get; set; }
 

@@ -5,6 +5,7 @@ using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
@@ -16,8 +17,9 @@ public sealed class GatewayMetrics
 
     internal GatewayMetrics(
         IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time,
-        LeafServer? leaves = null, SuperClusterMesh? clusters = null)
+        LeafServer? leaves = null, SuperClusterMesh? clusters = null, StandingJobs? standing = null)
     {
+        var jobs = standing ?? new StandingJobs();
         var meter = meters.Create(MeterName);
         meter.CreateObservableGauge("bayou.gateway.uptime", () => (Moment.Now(time) - identity.Start).TotalSeconds, "s", "Time since the server started.");
         meter.CreateObservableUpDownCounter("bayou.gateway.connections", () => registry.OpenCount, "{connection}", "Clients that are connected.");
@@ -45,7 +47,7 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter(
             "bayou.gateway.leaves.forwarded", () => leaves?.Registry.ForwardedCount ?? 0, "{message}", "Messages of outboxes that a hub has stored.");
         meter.CreateObservableUpDownCounter(
-            "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(static leaf => leaf.ForwardProblem is not null) ?? 0, "{remote}",
+            "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(leaf => HubLines.FindProblem(leaf, jobs) is not null) ?? 0, "{remote}",
             "Remotes that are connected, but do not store the next message of their outbox.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",
@@ -66,8 +68,15 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter(
             "bayou.gateway.limits.reached", accounts.Counts.Measure, "{time}",
             "Times that a limit of an account, or of one of its users, has held up clients. Attributes name account and limit.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.jobs.standing", () => CountByKind(jobs.List()), "{job}",
+            "Mirrors, sources, moves, live migrations and outboxes of this server that make no progress. An attribute names the kind of job.");
 
         IEnumerable<Measurement<double>> OfClusters(Func<ClusterState, double> read) =>
             (clusters?.Clusters ?? []).Select(cluster => new Measurement<double>(read(cluster), new KeyValuePair<string, object?>("cluster", cluster.Name)));
     }
+
+    /// <summary>Has a series for every kind, since a collector would keep showing the last value of one that is left out.</summary>
+    private static IEnumerable<Measurement<int>> CountByKind(IReadOnlyList<StandingJob> jobs) => Enum.GetValues<JobKind>().Select(kind =>
+        new Measurement<int>(jobs.Count(job => job.Key.Kind == kind), new KeyValuePair<string, object?>("kind", StandingJobs.NameOf(kind))));
 }

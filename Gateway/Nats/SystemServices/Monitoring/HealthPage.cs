@@ -1,10 +1,13 @@
 using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records.Jobs;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary><c>/healthz</c> with the parameters of nats-server. A liveness probe passes one that leaves JetStream's cluster out.</summary>
-internal sealed class HealthPage(IJetStreamReports? jetStream = null)
+internal sealed class HealthPage(StandingJobs jobs, IJetStreamReports? jetStream = null)
 {
     private static readonly string[] ServerOnly = ["js-enabled", "js-enabled-only", "js-server-only"];
 
@@ -19,20 +22,36 @@ internal sealed class HealthPage(IJetStreamReports? jetStream = null)
             _ when Array.Exists(ServerOnly, query.GetBool) || jetStream is null => [],
             _ => await jetStream.CheckAsync(question),
         };
-        return problems switch
+        var report = problems switch
         {
             [] => new HealthReport("ok", StatusCodes.Status200OK),
             [var first, ..] when hasDetails => new HealthReport("error", first.StatusCode, Errors: problems),
             [var first, ..] => new HealthReport(first.StatusCode == StatusCodes.Status400BadRequest ? "error" : "unavailable", first.StatusCode, first.Error),
         };
+
+        // A job that stands fails no probe: a restart of this server would not bring back an origin or a hub.
+        return hasDetails && ListStanding(question) is [_, ..] standing ? report with { StandingJobs = standing } : report;
     }
+
+    private StandingJobReport[] ListStanding(HealthQuestion question) =>
+    [
+        .. from job in jobs.List()
+           let key = ChannelKey.Parse(job.Key.Stream)
+           where question.Account.Length == 0 || key.Account == question.Account
+           where question.Stream.Length == 0 || key.Name == question.Stream || key.Name == JobKey.All
+           select new StandingJobReport(StandingJobs.NameOf(job.Key.Kind), key.Account, key.Name, job.Peer, job.Reason, GoFormat.Time(job.Since)),
+    ];
 
     private static HealthProblem Lacks(string parameter, string checkedThing) =>
         new("BAD_REQUEST", $"\"{parameter}\" must not be empty when checking {checkedThing} health") { StatusCode = StatusCodes.Status400BadRequest };
 }
 
 /// <summary>The content of <c>/healthz</c>. Over HTTP the status code is that of the response instead.</summary>
-internal sealed record HealthReport(string Status, int? StatusCode, string? Error = null, IReadOnlyList<HealthProblem>? Errors = null);
+internal sealed record HealthReport(
+    string Status, int? StatusCode, string? Error = null, IReadOnlyList<HealthProblem>? Errors = null, IReadOnlyList<StandingJobReport>? StandingJobs = null);
+
+/// <summary>A job that stands, in the details of <c>/healthz</c>. nats-server has no such list.</summary>
+internal sealed record StandingJobReport(string Kind, string Account, string Stream, string? Peer, string Reason, string Since);
 
 /// <summary>Narrows a health check down; an empty name stands for all.</summary>
 public sealed record HealthQuestion(string Account, string Stream, string Consumer, bool IsMetaOnly);

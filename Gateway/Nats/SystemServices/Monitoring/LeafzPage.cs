@@ -3,12 +3,13 @@ using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Jobs;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary><c>/leafz</c>: the leaf connections, with <c>?subs=1</c> the interest of their other ends, with <c>?acc=name</c> those of one account.</summary>
-internal sealed class LeafzPage(ServerIdentity identity, TimeProvider time, LeafServer? server = null)
+internal sealed class LeafzPage(ServerIdentity identity, TimeProvider time, StandingJobs jobs, LeafServer? server = null)
 {
     public LeafzReport Build(IQueryCollection query)
     {
@@ -16,7 +17,7 @@ internal sealed class LeafzPage(ServerIdentity identity, TimeProvider time, Leaf
         LeafReport[] leaves =
         [
             .. (server?.Registry.Open ?? []).Where(leaf => account.Length == 0 || leaf.Account.Name == account).OrderBy(static leaf => leaf.Id.Value)
-                .Select(leaf => LeafReport.Of(leaf, now, withSubjects)),
+                .Select(leaf => LeafReport.Of(leaf, now, withSubjects) with { ForwardError = HubLines.FindProblem(leaf, jobs) }),
         ];
         AbsentRemote[] absent =
         [
@@ -109,7 +110,6 @@ internal sealed record LeafReport
             PendingSize = leaf.PendingBytes,
             DroppedMsgs = leaf.DroppedCount,
             ForwardedMsgs = leaf.Remote?.Forward is null ? null : leaf.ForwardedCount,
-            ForwardError = leaf.ForwardProblem,
         };
     }
 }

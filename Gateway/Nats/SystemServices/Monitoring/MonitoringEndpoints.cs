@@ -11,11 +11,13 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Records.Jobs;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
@@ -80,7 +82,9 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<ServerIdentity>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetService<LeafServer>(),
-            provider.GetService<SuperClusterMesh>()));
+            provider.GetService<SuperClusterMesh>(),
+            provider.GetRequiredService<StandingJobs>()));
+        services.TryAddSingleton<StandingJobs>();
         services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();
         services.AddSingleton(static provider => new ClientList(
