@@ -16,6 +16,7 @@ internal sealed class BlockSurvey
     private readonly long _maxMessages;
     private readonly long _maxBytes;
     private readonly long _maxPerSubject;
+    private readonly bool _refusesPerSubject;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
     private ulong _cutBatchAt;
     private byte[]? _cutBatch;
@@ -28,10 +29,14 @@ internal sealed class BlockSurvey
     /// <param name="cutBatchAt">The last sequence, if a kill may have cut an atomic batch short there; else 0.</param>
     public BlockSurvey(JsonElement config, SequenceBits deleted, LoggedChanges? changes, ulong cutBatchAt)
     {
-        (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges ?? [], cutBatchAt);
+        (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges.ConvertAll(static purge => purge.Copy()) ?? [], cutBatchAt);
+        _refusesPerSubject = config.Flag("discard_new_per_subject");
         (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
         changes?.Deleted.ForEach(deleted.Add);
     }
+
+    /// <summary>Takes the sequence and time of each message that goes over a limit at which <c>discard: new</c> refuses the newer message instead.</summary>
+    public Action<ulong, long>? PushedOut { get; init; }
 
     public long Count { get; private set; }
 
@@ -97,12 +102,23 @@ internal sealed class BlockSurvey
 
     private bool IsOverLimit(in BlockRecord record)
     {
-        if (_isFull || (_maxPerSubject > 0 && CountSubject(record.Subject) > _maxPerSubject))
+        if (!_isFull && _maxPerSubject > 0 && CountSubject(record.Subject) > _maxPerSubject)
         {
+            if (_refusesPerSubject)
+            {
+                PushedOut?.Invoke(record.Sequence, record.Timestamp);
+            }
+
             return true;
         }
 
-        return _isFull = (_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes);
+        _isFull = _isFull || (_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes);
+        if (_isFull)
+        {
+            PushedOut?.Invoke(record.Sequence, record.Timestamp);
+        }
+
+        return _isFull;
     }
 
     /// <summary>Subjects need not be UTF-8, so each byte stands for one character.</summary>

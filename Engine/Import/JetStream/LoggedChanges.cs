@@ -28,6 +28,15 @@ internal sealed class LoggedChanges(string stream, ulong last)
         (LastSequence, LastTimestamp) = (LastSequence + 1, timestamp);
     }
 
+    /// <summary>The deletions and purges alone. Rollups, which are the literal purges, go with their messages.</summary>
+    public LoggedChanges WithoutMessagesAfter(ulong sequence)
+    {
+        var rest = new LoggedChanges(stream, sequence);
+        rest.Deleted.AddRange(Deleted.Where(deleted => deleted <= sequence));
+        rest.Purges.AddRange(Purges.Where(static purge => !purge.IsLiteral));
+        return rest;
+    }
+
     /// <summary>Passes over the sequences up to one.</summary>
     public void SkipTo(ulong sequence)
     {
@@ -53,6 +62,9 @@ internal sealed class Purge(ulong before, byte[] filter, long keep)
 
     /// <summary>Whether the filter is a subject, in which no token is a wildcard.</summary>
     public bool IsLiteral { get; init; }
+
+    /// <summary>The same purge, before it was asked about any message.</summary>
+    public Purge Copy() => new(before, filter, keep) { IsLiteral = IsLiteral };
 
     /// <summary>Whether the purge removes a message; to be asked for each one, from the newest to the oldest.</summary>
     public bool Removes(in BlockRecord record) => record.Sequence < before

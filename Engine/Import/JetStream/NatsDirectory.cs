@@ -25,6 +25,9 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
 
     public string Name => files.Name;
 
+    /// <summary>The id by which the cluster's assignments name the server; null if it is not known, since no file has it.</summary>
+    public string? Id { get; init; }
+
     /// <summary>Whether the server was part of a cluster. Its folders then do not say which streams exist, and may lag behind.</summary>
     public bool IsOfCluster => Groups is not null;
 

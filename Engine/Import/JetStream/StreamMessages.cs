@@ -134,6 +134,26 @@ public sealed class StreamMessages
         (Count, Bytes) = (survey.Count, survey.Bytes);
     }
 
+    /// <summary>Tries out whether the messages of a log would push a message that matters over a limit. Changes nothing.</summary>
+    /// <param name="config">The settings of the stream.</param>
+    /// <param name="changes">Changes in a Raft log that the files may lack.</param>
+    /// <param name="matters">Judges a message by its sequence and its time.</param>
+    internal bool PushesOut(JsonElement config, LoggedChanges changes, Func<ulong, long, bool> matters)
+    {
+        var (deleted, isPushedOut) = (new SequenceBits(), false);
+        deleted.Add(_index.Deleted);
+        var survey = new BlockSurvey(config, deleted, changes, cutBatchAt: 0)
+        {
+            PushedOut = (sequence, timestamp) => isPushedOut = isPushedOut || matters(sequence, timestamp),
+        };
+        foreach (var (file, block) in LoadAll(_blocks.Append(BlockFile.Of(changes.Records, _folder, _stream, _keys)).Reverse()))
+        {
+            survey.Take(block, FirstOf(file));
+        }
+
+        return isPushedOut;
+    }
+
     /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>
     private static IEnumerable<(BlockFile File, LoadedBlock Block)> LoadAll(IEnumerable<BlockFile> blocks)
     {

@@ -87,12 +87,26 @@ internal sealed class Assignments
     private AssignedStream Put(JsonElement fields)
     {
         var (account, name) = (AccountOf(fields), fields.Field("stream").Text("name"));
-        var consumers = _streams.GetValueOrDefault(KeyOf(account, name))?.Consumers ?? new(StringComparer.Ordinal);
-        return _streams[KeyOf(account, name)] = new AssignedStream(account, name, Assignment.Of(fields, "stream"), consumers);
+        var (before, assignment) = (_streams.GetValueOrDefault(KeyOf(account, name)), Assignment.Of(fields, "stream"));
+        return _streams[KeyOf(account, name)] = new AssignedStream(account, name, assignment, before?.Consumers ?? new(StringComparer.Ordinal))
+        {
+            HasChangedLimits = before is not null && (before.HasChangedLimits || LimitsOf(before.Assignment) != LimitsOf(assignment)),
+        };
+
+        static (string, bool, long, long, long, long) LimitsOf(Assignment one)
+        {
+            var config = one.Description.Config;
+            return (config.Text("discard"), config.Flag("discard_new_per_subject"), config.Number("max_msgs"), config.Number("max_bytes"),
+                config.Number("max_msgs_per_subject"), config.Number("max_age"));
+        }
     }
 }
 
-internal sealed record AssignedStream(string Account, string Name, Assignment Assignment, SortedDictionary<string, Assignment> Consumers);
+internal sealed record AssignedStream(string Account, string Name, Assignment Assignment, SortedDictionary<string, Assignment> Consumers)
+{
+    /// <summary>Whether the log shows other limits than the present ones, under which messages may have been accepted.</summary>
+    public bool HasChangedLimits { get; init; }
+}
 
 /// <summary>The settings of a stream or a consumer, and its Raft group, which has a log only if it has several peers.</summary>
 internal sealed record Assignment(Description Description, string Group, IReadOnlyList<string> Peers)

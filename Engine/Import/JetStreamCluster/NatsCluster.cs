@@ -47,13 +47,16 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     }
 
     /// <summary>
-    /// The copies that are not left over from a deleted stream or consumer of the same name: they are in the present group, or no older than it. One whose
-    /// time is off for another reason counts if it is the newest, and no server that is missing can have the right one.
+    /// The copies that belong to the present stream or consumer: those on the servers of its assignment. Times only choose among several of those, since a
+    /// server that was away may still have a deleted one of the same name. They rule out no last copy: a restore or a repeated create makes a folder older
+    /// than its assignment.
     /// </summary>
-    private static List<Copy<T>> Current<T>(List<Copy<T>> copies, Assignment assignment, bool isComplete) =>
-        copies.FindAll(copy => copy.Log is not null || copy.Created >= assignment.Description.Created) is { Count: > 0 } current ? current
-        : isComplete ? [.. copies.OrderBy(static copy => copy.Created).TakeLast(1)]
-        : [];
+    private static List<Copy<T>> Current<T>(List<Copy<T>> copies, Assignment assignment)
+    {
+        var candidates = copies.FindAll(copy => copy.MayBeAssigned(assignment));
+        var recent = candidates.FindAll(copy => copy.IsRecent(assignment));
+        return recent.Count > 0 ? recent : [.. candidates.OrderBy(static copy => copy.Created).TakeLast(1)];
+    }
 
     /// <summary>
     /// Whether an ack in a consumer's log has removed its message, which a kill may have left in the files. From 2.11 on, the server finds such messages by
@@ -63,6 +66,10 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         && stream.Config.Text("retention") is var retention and ("workqueue" or "interest")
         && consumers.TrueForAll(consumer => consumer.Progress?.Pending.Contains(sequence) != true
             && (retention == "workqueue" || consumer.Progress?.LastSent >= sequence));
+
+    /// <summary>Whether a consumer has got past a message and none waits for its ack, so that acks may have removed it.</summary>
+    private static bool IsConsumed(ulong sequence, List<NatsConsumer> consumers) => consumers.Exists(consumer => consumer.Progress?.LastSent >= sequence)
+        && consumers.TrueForAll(consumer => consumer.Progress?.Pending.Contains(sequence) != true);
 
     private Assignments ReadAssignments()
     {
@@ -98,21 +105,23 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     private NatsStream Read(AssignedStream stream)
     {
         var (assignment, config) = (stream.Assignment, stream.Assignment.Description.Config);
-        var copies = Current(
-            [.. from server in config.Text("storage") == "memory" ? [] : servers
-                let folder = server.OpenStream(stream.Account, stream.Name)
-                where folder is not null
-                select new Copy<StreamFolder>(server, folder, folder.Description.Created, OpenLog(server, assignment))],
-            assignment,
-            IsComplete);
+        List<Copy<StreamFolder>> seen =
+        [
+            .. from server in config.Text("storage") == "memory" ? [] : servers
+               let folder = server.OpenStream(stream.Account, stream.Name)
+               where folder is not null
+               select new Copy<StreamFolder>(server, folder, folder.Description.Created, OpenLog(server, assignment)),
+        ];
+        var copies = Current(seen, assignment);
         var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default)).LastOrDefault();
+        ReportDoubts(stream, seen, best);
         var (folders, acknowledged) = (copies.ConvertAll(static copy => (copy.Server, Consumers: copy.Files.Folder.Open("obs"))), new List<ulong>());
         var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
             var log = copies.Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
-            var changes = log is null ? null : Replay(
-                log, () => new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report).Run(), otherwise: null);
+            var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report);
+            var changes = replay is null ? null : Replay(log!, () => replay.Run(sequence => IsConsumed(sequence, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
             best.Files.Messages.Settle(config, changes);
         }
@@ -125,6 +134,24 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         };
     }
 
+    /// <summary>Reports files with messages that the stream may lack for want of them, and a choice of files that is a guess.</summary>
+    private void ReportDoubts(AssignedStream stream, List<Copy<StreamFolder>> seen, Copy<StreamFolder>? best)
+    {
+        var (assignment, last) = (stream.Assignment, best?.Files.Messages.LastSequence ?? 0);
+        foreach (var copy in seen.Where(copy => copy.Files.Messages.LastSequence > last && (best is null || copy.MayBeAssigned(assignment))))
+        {
+            var reason = copy.MayBeAssigned(assignment) ? "seem to be of an earlier stream of that name" : "are on a server that is not assigned to it";
+            report(copy.Files.Folder.DamageIn(
+                Description.File, $"files of stream {stream.Name} with messages up to {copy.Files.Messages.LastSequence} are not used, since they {reason}"));
+        }
+
+        if (best is { Server.Id: null } && !best.IsRecent(assignment) && !IsComplete)
+        {
+            report(best.Files.Folder.DamageIn(
+                Description.File, $"these files of stream {stream.Name} are used, but they are older than it, and a missing server may have the right ones"));
+        }
+    }
+
     private NatsConsumer Read(
         AssignedStream stream, string name, Assignment assignment, List<(NatsDirectory Server, NatsFolder Consumers)> folders, List<ulong> acknowledged)
     {
@@ -133,8 +160,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
                 let consumer = folder.Server.ReadConsumer(folder.Consumers, stream.Account, stream.Name, name)
                 where consumer is not null
                 select new Copy<NatsConsumer>(folder.Server, consumer, consumer.Description.Created, OpenLog(folder.Server, assignment))],
-            assignment,
-            IsComplete);
+            assignment);
         var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0)).LastOrDefault();
         var progress = best?.Files.Progress;
         return new NatsConsumer(name, assignment.Description, best?.Log is { } log
@@ -169,5 +195,12 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     }
 
     /// <summary>The files and the log that one server has of a stream or a consumer.</summary>
-    private sealed record Copy<T>(NatsDirectory Server, T Files, DateTimeOffset Created, RaftLog? Log);
+    private sealed record Copy<T>(NatsDirectory Server, T Files, DateTimeOffset Created, RaftLog? Log)
+    {
+        /// <summary>Whether the server is in the assignment's group, as far as that is known.</summary>
+        public bool MayBeAssigned(Assignment assignment) => Log is not null || Server.Id is null || assignment.Peers.Contains(Server.Id);
+
+        /// <summary>Whether the copy cannot be left over from before the assignment.</summary>
+        public bool IsRecent(Assignment assignment) => Log is not null || Created >= assignment.Description.Created;
+    }
 }

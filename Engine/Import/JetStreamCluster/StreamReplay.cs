@@ -35,8 +35,46 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
 
     private JsonElement Config => stream.Assignment.Description.Config;
 
+    /// <summary>
+    /// Whether the files and the log show all that frees room in the stream, and the leader has judged each message as it is stored. Then no version
+    /// acknowledges a message that does not fit.
+    /// </summary>
+    private bool IsRoomKnown => !IsRemovedByAcks && !stream.HasChangedLimits && !Config.Flag("allow_msg_ttl")
+        && Config.Field("subject_transform").Text("dest").Length == 0;
+
+    private bool IsRemovedByAcks => Config.Text("retention") is "workqueue" or "interest";
+
+    /// <summary>Reads the log. Its messages never push stored ones out of a stream that refuses new messages when it is full.</summary>
+    /// <param name="isConsumed">Whether the consumers have finished with the message of a sequence.</param>
     /// <exception cref="InvalidDataException">An entry is malformed, or of an unknown kind.</exception>
-    public LoggedChanges Run()
+    public LoggedChanges Run(Func<ulong, bool> isConsumed)
+    {
+        ReadLog();
+
+        // A mirror stores whatever its origin has.
+        if (_changes.LastSequence == files.LastSequence || Config.Text("discard") != "new" || Config.Field("mirror").ValueKind == JsonValueKind.Object)
+        {
+            return _changes;
+        }
+
+        var expiredUpTo = Config.Number("max_age") is > 0 and var maxAge ? _changes.LastTimestamp - maxAge : long.MinValue;
+        if (!files.PushesOut(Config, _changes, (sequence, timestamp) => timestamp > expiredUpTo && !(IsRemovedByAcks && isConsumed(sequence))))
+        {
+            return _changes;
+        }
+
+        // 2.11 finds a stream full only after the log, though its entries look like those of later versions. It writes its files before it answers, so it
+        // has acknowledged no message that the files of all replicas lack.
+        if (!IsRoomKnown || !hasAllReplicas)
+        {
+            report(log.DamageOf($"the messages of stream {stream.Name} after {files.LastSequence} are only in the log and break its limits, so they may "
+                + "have been refused; they are left out"));
+        }
+
+        return _changes.WithoutMessagesAfter(files.LastSequence);
+    }
+
+    private void ReadLog()
     {
         var (end, aligned) = (0UL, Align());
         foreach (var entry in log.Read(report))
@@ -78,7 +116,6 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
         }
 
         PassTo(end);
-        return _changes;
     }
 
     /// <summary>The last sequence of a snapshot, and the number of refused messages up to there.</summary>
@@ -225,7 +262,7 @@ internal sealed record LoggedMessage(ulong Number, long Timestamp, byte[] Subjec
     /// <summary>Whether it is flow control of a mirror or a source, which is not stored.</summary>
     public bool IsControl { get; private init; }
 
-    /// <summary>Whether the leader has checked its conditions already. The versions that do so end the entry with flags.</summary>
+    /// <summary>Whether the leader has checked most of its conditions already. The versions that do so, from 2.11 on, end the entry with flags.</summary>
     public bool IsJudged { get; private init; }
 
     /// <summary>Reads an entry, beginning with its operation.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Hosting.Configuration;
@@ -86,7 +87,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         local.ForEach(RunningNatsServer.RequireNone);
         var (begun, before) = (_time.GetTimestamp(), local.ConvertAll(static files => files.Fingerprint(withTimes: true)));
         log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report))], occasion);
+        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report) { Id = IdOf(files, occasion) })], occasion);
         var plan = MakePlan(streams, lenders: [.. servers.Except(local).Select(static files => files.Name)], cancellation);
         if (target is null)
         {
@@ -127,6 +128,10 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private static byte[] Map(string source, string destination, byte[] subject) =>
         SubjectTransform.Parse(source, destination, out var transform) is null && transform!.TryApply(subject, out var mapped) ? mapped.ToArray() : subject;
+
+    /// <summary>Only the servers of a starting cluster know their names. The files of a lender are named after it.</summary>
+    private string? IdOf(IStoreFiles files, TakeoverOccasion occasion) =>
+        occasion == TakeoverOccasion.StartOfCluster ? ImportedSettings.IdOf(files is LocalFiles ? options.Gateway.ServerName! : files.Name) : null;
 
     private IEnumerable<NatsStream> Read(List<NatsDirectory> servers, TakeoverOccasion occasion)
     {

@@ -84,6 +84,52 @@ public sealed class NatsClusterTests
         Assert.Empty(Read(Server("n2", stored: [1]), stale));
     }
 
+    /// <summary>A restore, or a repeated create, leaves a folder that is older than its assignment.</summary>
+    [Fact]
+    public void StreamOfOneReplica_ComesFromItsAssignedServer_WhateverTheTimesSay()
+    {
+        var (own, other) = (OfOneReplica("a", "2025-01-01T00:00:00Z", 1, 2), OfOneReplica("b", "2027-01-01T00:00:00Z", 1, 2, 3));
+        Assert.Equal([1, 2], SequencesOf(ReadNamed(own).Single(), _damage.Add));
+        Assert.Equal([1, 2], SequencesOf(ReadNamed(other, own).Single(), _damage.Add));
+        Assert.Empty(_damage);
+
+        Assert.Null(ReadNamed(other).Single().Messages);
+        Assert.Contains("are not used", Assert.Single(_damage).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void OlderFolderOfAServerWithoutAName_IsKeptAndReported_WhileAnotherServerIsMissing()
+    {
+        Assert.Equal([1, 2], SequencesOf(Read(OfOneReplica("a", "2025-01-01T00:00:00Z", 1, 2)).Single(), _damage.Add));
+        Assert.Contains("a missing server may have the right ones", Assert.Single(_damage).Reason, StringComparison.Ordinal);
+    }
+
+    /// <summary>The files have two messages of 34 bytes, and the log has two more of 32. The time of each is its sequence.</summary>
+    [Theory]
+    [InlineData(""" "max_msgs":2 """, false, 1, 2)]
+    [InlineData(""" "max_bytes":70 """, false, 1, 2)]
+    [InlineData(""" "max_msgs_per_subject":2,"discard_new_per_subject":true """, false, 1, 2)]
+    [InlineData(""" "max_msgs":2,"retention":"workqueue" """, true, 1, 2)]
+    [InlineData(""" "max_msgs":2,"allow_msg_ttl":true """, true, 1, 2)]
+    [InlineData(""" "max_msgs":4 """, false, 1, 2, 3, 4)]
+    [InlineData(""" "max_msgs":2,"max_msgs_per_subject":2 """, false, 3, 4)]
+    [InlineData(""" "max_msgs":2,"max_age":2 """, false, 3, 4)]
+    public void MessagesOfTheLog_PushNoneOutOfAStreamThatDiscardsNewOnes(string limits, bool isInDoubt, params int[] left)
+    {
+        NatsFiles[] servers = [Full("n1", limits), Full("n2", limits)];
+        Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(Read(servers).Single(), _damage.Add));
+        Assert.Equal(isInDoubt ? 1 : 0, _damage.Count);
+    }
+
+    [Fact]
+    public void MessagesThatBreakALimit_AreReported_IfAReplicaIsMissingOrTheLimitHasChanged()
+    {
+        const string Limit = """ "max_msgs":2 """;
+        Read(Full("n1", Limit));
+        Read(Full("n1", """ "max_msgs":9 """, Limit), Full("n2", """ "max_msgs":9 """, Limit));
+        Assert.Equal(2, _damage.Count(static damage => damage.Reason.Contains("break its limits", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Consumer_HasTheDeliveriesAndAcksOfItsLog()
     {
@@ -158,6 +204,21 @@ public sealed class NatsClusterTests
         Assert.Equal(isTakenOver is { } known ? new MetCluster(isAwaited ? cluster : Guid.Empty, known) : null, server.Met);
     }
 
+    private static NatsFiles OfOneReplica(string name, string created, params ulong[] stored)
+    {
+        var server = Server(name, stored).WithStream(created: created);
+        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned.Replace("\"a\",\"b\"", "\"a\"") + """ "stream":{"name":"S"} }"""));
+        return server;
+    }
+
+    private static NatsFiles Full(string name, params string[] limitsInTurn)
+    {
+        var server = Server(name, stored: [1, 2], Message(1), Message(2), Message(3), Message(4));
+        Log(server, "_meta_", term: 1,
+            [.. limitsInTurn.Select(static limits => Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S","discard":"new",{{limits}}} }"""))]);
+        return server;
+    }
+
     private static NatsFiles Whole()
     {
         var server = Server(
@@ -201,6 +262,11 @@ public sealed class NatsClusterTests
     private static byte[] OfBatch(byte place, byte[] message, bool isLast = false) =>
         [(byte)(isLast ? Operation.BatchCommit : Operation.BatchMessage), 1, 0, (byte)'x', place, .. message];
 
-    private List<NatsStream> Read(params NatsFiles[] servers) =>
-        [.. new NatsCluster([.. servers.Select(static one => one.Open())], static (_, _, subject) => subject, _damage.Add, static _ => { }).ReadStreams()];
+    private List<NatsStream> Read(params NatsFiles[] servers) => ReadAll(servers.Select(static one => one.Open()));
+
+    /// <summary>Reads servers whose names are their ids.</summary>
+    private List<NatsStream> ReadNamed(params NatsFiles[] servers) => ReadAll(servers.Select(one => new NatsDirectory(one, [], _damage.Add) { Id = one.Name }));
+
+    private List<NatsStream> ReadAll(IEnumerable<NatsDirectory> servers) =>
+        [.. new NatsCluster([.. servers], static (_, _, subject) => subject, _damage.Add, static _ => { }).ReadStreams()];
 }
