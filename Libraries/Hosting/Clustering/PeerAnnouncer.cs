@@ -42,6 +42,8 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>The two ways to form a cluster do not mix: each has its own key for the name.</summary>
     private string NameKey => IsByRoutes ? PeerDescription.MemberKey : PeerDescription.NodeKey;
 
+    public void RenewTicket() => authenticator.RenewTicket();
+
     public JsonObject Describe()
     {
         if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })

@@ -21,13 +21,21 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// How long the calls under an old ticket go on. Honest servers learn the new ticket meanwhile, also those whose route has to connect again first, and so
+    /// can call again at once.
+    /// </summary>
+    private static readonly TimeSpan OldCallsLimit = TimeSpan.FromSeconds(5);
+
     private readonly HandshakeLimiter _handshakes = new(settings.Options);
 
     /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
 
-    /// <summary>Secret that admits connections other than routes; valid for the life of this process.</summary>
-    public Guid Ticket { get; } = new(Chance.SecretBytes(16));
+    private volatile TicketCalls _calls = new();
+
+    /// <summary>Secret that admits connections other than routes, until <see cref="RenewTicket"/>.</summary>
+    public Guid Ticket => _calls.Ticket;
 
     /// <summary>Whether ports besides that of the routes ask for the ticket. They do if routes have a login; otherwise anybody could fetch it.</summary>
     public bool LocksOwnPorts => settings.Options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };
@@ -43,6 +51,14 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
 
     public void Forget(string serverId) => _ticketless.TryRemove(serverId, out _);
 
+    /// <summary>Refuses the present ticket from now on, and soon ends the calls that were admitted so far.</summary>
+    public void RenewTicket()
+    {
+        var old = _calls;
+        _calls = new TicketCalls();
+        _ = EndLaterAsync(old);
+    }
+
     /// <summary>Passes a caller of the route port on: as a route, or by the kind of call that its preamble names.</summary>
     public void Sort(ISocket caller, Action<ISocket> takeRoute, Action<PortUse, ISocket> take) => _ = ReceiveAsync(caller, async () =>
         await PeekAsync(caller, FirstWord) is not [PortPreamble.Mark, ..] ? () => takeRoute(caller)
@@ -53,9 +69,21 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     public void Admit(PortUse use, ISocket caller, Action<ISocket> take) => _ = ReceiveAsync(caller, async () =>
     {
         var first = await PeekAsync(caller, PreambleLimit);
-        var isAdmitted = first.Length > 0 && (PortPreamble.Begins(first) ? await ReadPreambleAsync(caller) == use : !NeedsTicket(use));
+        var isAdmitted = first.Length > 0 && (PortPreamble.Begins(first) ? await ReadPreambleAsync(caller) == use : AdmitWithoutTicket(use, caller));
         return isAdmitted ? () => take(caller) : null;
     });
+
+    private async Task EndLaterAsync(TicketCalls calls)
+    {
+        await Task.Delay(OldCallsLimit, time);
+        calls.EndAll();
+    }
+
+    private bool AdmitWithoutTicket(PortUse use, ISocket caller)
+    {
+        var calls = _calls;
+        return !NeedsTicket(use) && calls.TryAdd(caller);
+    }
 
     private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
 
@@ -106,7 +134,8 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
         using var timeout = new CancellationTokenSource(PreambleLimit, time);
         await using var stream = caller.OpenStream(ownsSocket: false);
         await stream.ReadExactlyAsync(preamble, timeout.Token);
-        return PortPreamble.Read(preamble, Ticket);
+        var calls = _calls;
+        return PortPreamble.Read(preamble, calls.Ticket) is { } use && calls.TryAdd(caller) ? use : null;
     }
 
     [LoggerMessage(5120, LogLevel.Debug, "Call from {Address} to {Port} has no valid ticket")]

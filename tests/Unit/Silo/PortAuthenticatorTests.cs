@@ -41,6 +41,24 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task RenewedTicket_ShutsOutTheOldOne_AndEndsItsCalls()
+    {
+        var time = new FakeTimeProvider();
+        var authenticator = NewPortAuthenticator(user: "servers", time);
+        _port.Start(caller => authenticator.Admit(PortUse.Link, caller, static taken => ((SystemSocket)taken).Socket.Send(Welcome)));
+        var old = PortPreamble.Encode(PortUse.Link, authenticator.Ticket);
+        var earlier = await CallAsync(old);
+        Assert.True(await IsGreetedAsync(earlier));
+
+        authenticator.RenewTicket();
+        Assert.False(await IsTakenAsync(old));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, authenticator.Ticket)));
+
+        time.Advance(TimeSpan.FromSeconds(5));
+        Assert.False(await IsGreetedAsync(earlier));
+    }
+
+    [Fact]
     public async Task OwnPort_OfAClusterWithoutALogin_TakesAnybody()
     {
         Keep(PortUse.Link, user: null);
@@ -98,9 +116,9 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
         _sockets.ForEach(static socket => socket.Dispose());
     }
 
-    private static PortAuthenticator NewPortAuthenticator(string? user) => new(
+    private static PortAuthenticator NewPortAuthenticator(string? user, TimeProvider? time = null) => new(
         new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }, TimeProvider.System),
-        new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
+        time ?? new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
     private static void Greet(ISocket taken)

@@ -14,6 +14,11 @@ public interface IRouteInfoExtension
     /// <summary>A secret that is added to the description for servers that have logged in, in an INFO after the first. Null for none.</summary>
     string? Ticket => null;
 
+    /// <summary>Replaces the <see cref="Ticket"/>, since a login under which it was told is no longer valid.</summary>
+    void RenewTicket()
+    {
+    }
+
     /// <summary>Describes this server to others; call <see cref="RouteMesh.Announce"/> when it has changed. Null for nothing.</summary>
     JsonObject? Describe();
 

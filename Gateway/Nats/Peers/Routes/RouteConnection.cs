@@ -28,6 +28,9 @@ public sealed class RouteConnection : Peer
     /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if there was none.</summary>
     internal RouteConnect? Login { get; set; }
 
+    /// <summary>Whether a reload has ended the route's login. The route is closing, and must not be told the new ticket meanwhile.</summary>
+    internal bool IsShutOut { get; set; }
+
     /// <summary>First INFO of the other server; null until then.</summary>
     internal RouteInfo? Remote
     {

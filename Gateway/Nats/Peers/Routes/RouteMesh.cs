@@ -195,6 +195,7 @@ public sealed partial class RouteMesh : IClusterName
             }
         }
 
+        var endsLogin = EndsLogin(before, options);
         foreach (var route in Routes)
         {
             if (options.NoAdvertise != before.NoAdvertise)
@@ -204,7 +205,13 @@ public sealed partial class RouteMesh : IClusterName
 
             if (!route.IsSolicited && !RouteAuthenticator.Accepts(options, route.Login ?? new RouteConnect()))
             {
+                route.IsShutOut = true;
                 Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
+            }
+            else if (endsLogin && route.IsSolicited && !IsKnown(route, options))
+            {
+                route.IsShutOut = true;
+                route.CloseAfterFlush(ClosedReason.RouteRemoved);
             }
             else if (!ReferenceEquals(options.Permissions, before.Permissions))
             {
@@ -212,7 +219,15 @@ public sealed partial class RouteMesh : IClusterName
             }
         }
 
-        if (Routes.Length > 0 && Announced(options) != Announced(before))
+        if (endsLogin)
+        {
+            lock (_gate)
+            {
+                _extension?.RenewTicket();
+            }
+        }
+
+        if (endsLogin || (Routes.Length > 0 && Announced(options) != Announced(before)))
         {
             Announce();
         }
@@ -248,7 +263,7 @@ public sealed partial class RouteMesh : IClusterName
         lock (_gate)
         {
             var line = Describe(_extension?.Ticket).ToLine();
-            foreach (var route in _table.Routes)
+            foreach (var route in _table.Routes.Where(static route => !route.IsShutOut))
             {
                 route.Send(line);
             }
@@ -460,6 +475,12 @@ public sealed partial class RouteMesh : IClusterName
             return Drop(route, ClosedReason.DuplicateRoute);
         }
 
+        // A reload may have ended the login since the CONNECT, while this was not yet one of the routes that it checks.
+        if (route.Login is { } login && !route.IsSolicited && !RouteAuthenticator.Accepts(_options, login))
+        {
+            return Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
+        }
+
         if (info.Account is { Length: > 0 })
         {
             // This server uses one connection for all accounts; a per-account connection can neither add to it nor replace it.
@@ -549,6 +570,10 @@ public sealed partial class RouteMesh : IClusterName
         await Task.Delay(DrainTime, _time);
         replaced.CloseAfterFlush(ClosedReason.DuplicateRoute);
     }
+
+    /// <summary>Whether a caller that was admitted before a reload, with a password or without any, is refused after it.</summary>
+    private static bool EndsLogin(ClusterOptions before, ClusterOptions now) => !now.AdmitsAnonymous && (before.AdmitsAnonymous || before.User != now.User
+        || Array.Exists([before.Password, before.OtherPassword], old => old is not null && old != now.Password && old != now.OtherPassword));
 
     /// <summary>Whether the other server has given a password, or has an address that may be sent one.</summary>
     private static bool IsKnown(RouteConnection route, ClusterOptions options) => route.DialedUrl is { } url

@@ -78,6 +78,33 @@ public sealed class RouteMeshTests
         Assert.Equal(asks, Assert.Single(other.TakeLines()).Contains("\"auth_required\":true", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("old")]
+    [InlineData("")]
+    public void LastRoundOfAChangeOfPassword_TellsANewTicketToThoseWithTheNewPasswordOnly(string former)
+    {
+        var mesh = NewMesh(Switching with { Password = "p", OtherPassword = former });
+        var (honest, retired, slow) = (Call(mesh, "A", "p"), Call(mesh, "B", former), new FakeRoute(_router));
+        slow.Route.Login = retired.Route.Login;
+        mesh.Follow(mesh.Options with { ConnectRetries = 1 });
+        Assert.Null(_extension.Ticket);
+
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        Assert.Contains(honest.TakeLines(), static line => line.Contains("renewed", StringComparison.Ordinal));
+        Assert.DoesNotContain(retired.TakeLines(), static line => line.Contains("renewed", StringComparison.Ordinal));
+        Assert.Equal(ProtocolError.Rejected, mesh.OnInfo(slow.Route, FakeRoute.Info("C")));
+    }
+
+    [Fact]
+    public void FirstRoundsOfAChangeOfPassword_KeepTheTicket()
+    {
+        var mesh = NewMesh(Switching with { Password = "old", OtherPassword = null });
+        mesh.Follow(mesh.Options with { OtherPassword = "new" });
+        mesh.Follow(mesh.Options with { Password = "new", OtherPassword = "old" });
+        Assert.Null(_extension.Ticket);
+    }
+
     [Fact]
     public void SecondConnectionThatThisServerDialed_IsDroppedAtOnce()
     {
@@ -467,6 +494,10 @@ public sealed class RouteMeshTests
         public string Node { get; set; } = "five";
 
         public List<string> Calls { get; } = [];
+
+        public string? Ticket { get; private set; }
+
+        public void RenewTicket() => Ticket = "renewed";
 
         public JsonObject Describe() => new() { ["node"] = Node };
 
