@@ -232,6 +232,11 @@ internal sealed class ConsumerRequests(
             return refusal;
         }
 
+        if (current is null && !config.Direct && await IsAtDefaultLimitAsync(stream))
+        {
+            return ApiErrors.MaximumConsumersLimit;
+        }
+
         var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
         var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
@@ -261,6 +266,11 @@ internal sealed class ConsumerRequests(
             _ => ApiErrors.ConsumerCreate(change.Reason),
         };
     }
+
+    /// <summary>The limit is a setting of this server, which the stream's leader does not know. So requests at the same moment may all pass.</summary>
+    private async Task<bool> IsAtDefaultLimitAsync(StreamSettings stream) =>
+        streams.Limits.DefaultMaxConsumers is > 0 and var limit && stream.MaxConsumers <= 0
+        && streams.Account.FindLimits(stream.Replicas)?.MaxConsumers is null && (await ReadPageAsync(stream, offset: 0, limit: 1)).Count >= limit;
 
     /// <summary>All consumers of a stream, by name.</summary>
     public async Task<IReadOnlyList<ConsumerInfo>> DescribeAllAsync(StreamSettings stream) =>

@@ -63,6 +63,9 @@ public sealed record JetStreamLimits
     /// <summary>How long ids of messages may be remembered (<c>duplicate_window</c>).</summary>
     public TimeSpan DuplicateWindow { get; init; }
 
+    /// <summary>Consumers of a stream that has no limit of its own or of its account (<c>default_max_consumers</c>).</summary>
+    public int DefaultMaxConsumers { get; init; }
+
     public BatchLimits Batch { get; init; } = new();
 
     /// <summary>The most replicas that the cluster has servers for. Not a setting; 1 for a standalone server.</summary>

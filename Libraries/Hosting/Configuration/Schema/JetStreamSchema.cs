@@ -40,6 +40,8 @@ internal static class JetStreamSchema
             .Means("Largest batch of a pull request; 0 is no limit.", "0"),
         Option.Duration<JetStreamLimits>("duplicate_window", (l, value) => l with { DuplicateWindow = value })
             .Means("Longest `duplicate_window` of a stream; 0 is no limit.", "0s"),
+        Option.Int32<JetStreamLimits>("default_max_consumers", (l, value) => l with { DefaultMaxConsumers = Math.Max(0, value) })
+            .Means("Consumers of a stream where neither the stream nor its account has `max_consumers`; 0 and -1 are no limit.", "-1"),
         Option.NotYet<JetStreamLimits>("max_ha_assets", OptionType.Integer),
         Option.Block<JetStreamLimits>("batch", Batch, (l, entry, reader) => l with { Batch = reader.ReadBlock(Batch, entry, "batch", l.Batch) })
             .Means("Limits for [batches](../programs/batches.md)."));
@@ -49,7 +51,7 @@ internal static class JetStreamSchema
         Option.Boolean<JetStreamOptions>("enabled", (j, value) => j with { IsEnabled = value }).Or("enable")
             .Means("`false` turns JetStream off although the block is there.", "true"),
         Option.String<JetStreamOptions>("store_dir", SetDirectory).Or("storedir", "store")
-            .Means("Directory of the store, unless `streaming.dir` names one or `./bayou-data` exists."),
+            .Means("Directory of the store, unless `streaming.dir` names one. See [which directory is used](../operate/configure.md#the-data-directory)."),
         Option.Checked<JetStreamOptions>("max_mem", OptionType.Any, (j, value, entry, reader) => j with { MaxMemoryBytes = ReadSize(value, entry, reader) })
             .Or("max_mem_store", "max_memory_store")
             .Means("The same as `max_file` for streams with memory storage, which are on disk too.")
