@@ -42,6 +42,16 @@ internal static class ServerProcess
         ProcessImage.AwaitPredecessor();
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
         FatalLine.IsJson = options.Logging.IsJson;
+        try
+        {
+            loaded = StoreChoice.Settle(loaded);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return Fail($"STREAM: Failed to start: {exception.Message}");
+        }
+
+        (reload, options) = (StoreChoice.KeepOnReload(reload, options, loaded.Options!), loaded.Options!);
         var source = new ConfigSource(options, files, reload);
         options = options with { Gateway = files.Apply(options.Gateway, out var tooFew) };
         ISiloStore? store;
@@ -80,6 +90,11 @@ internal static class ServerProcess
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The log is the one thing that is opened here.
+            await RemoveNewStoreAsync(place, () =>
+            {
+                store!.Dispose();
+                return Task.CompletedTask;
+            });
             return Fail($"Cannot open the log: {exception.Message}");
         }
 
@@ -106,7 +121,7 @@ internal static class ServerProcess
             // Most often an address is in use. Whatever the cause, it is reported in one line.
             ServerLog.StartFailed(logger, Describe(IsDeaf(server, out var reason) ? reason : exception));
 
-            return await LeaveAsync(server, Failed);
+            return await LeaveAsync(server, Failed, place);
         }
 
         return await ServeAsync(server, restart.Task, logger);
@@ -183,7 +198,7 @@ internal static class ServerProcess
     /// Stops a partly started server and exits. The host is not disposed of: timers of a silo that was still starting run on for a moment, and would complain
     /// of missing services. The log closes first, since the reason is logged already and Orleans' lines about the cancelled start would bury it.
     /// </summary>
-    private static async Task<int> LeaveAsync(WebApplication server, int exitCode)
+    private static async Task<int> LeaveAsync(WebApplication server, int exitCode, StoreLocation? failedIn = null)
     {
         server.Services.FlushLogs();
         try
@@ -195,7 +210,31 @@ internal static class ServerProcess
             // Orleans refuses to stop a silo that was still starting, and waits for a quorum with one that has started. All that was acknowledged is on disk.
         }
 
+        await RemoveNewStoreAsync(failedIn, async () =>
+        {
+            await server.Services.GetRequiredService<ReplicaHost>().DisposeAsync();
+            server.Services.GetRequiredService<ISiloStore>().Dispose();
+        });
         return Exit(server, exitCode);
+    }
+
+    /// <summary>Closes and removes the store that a failed start has made, so that a mistyped command leaves nothing in the working folder.</summary>
+    private static async Task RemoveNewStoreAsync(StoreLocation? place, Func<Task> close)
+    {
+        if (place is not { HasNewStore: true })
+        {
+            return;
+        }
+
+        try
+        {
+            await close().WaitAsync(StopLimit);
+            place.RemoveIfUnused();
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            FatalLine.Write($"STREAM: The empty store of the failed start stays: {exception.Message}");
+        }
     }
 
     /// <summary>Flushes the log and ends the process, whatever may still run.</summary>

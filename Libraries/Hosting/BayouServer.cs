@@ -23,12 +23,13 @@ namespace Bayou.Hosting;
 /// </summary>
 public class BayouServer : IHostedService, IAsyncDisposable
 {
-    private readonly ServerOptions _options;
-    private readonly LoadResult _loaded;
     private readonly ILoggerFactory _logging;
     private readonly IReadOnlyList<ServerFeature> _features;
+    private ServerOptions _options;
+    private LoadResult _loaded;
     private StoreLocation? _place;
     private WebApplication? _server;
+    private bool _hasStarted;
 
     /// <param name="options">The options of the server.</param>
     /// <param name="loaded">The result of loading the options, with warnings and host configuration.</param>
@@ -65,6 +66,8 @@ public class BayouServer : IHostedService, IAsyncDisposable
     {
         ProcessImage.AwaitPredecessor();
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
+        _loaded = StoreChoice.Settle(_loaded);
+        _options = _loaded.Options ?? _options;
         _place = StoreLocation.Of(_options, files, DriverIn(_features));
         if (StoreTakeover.FindDue(_options, _place.Notes.Add) is { } found)
         {
@@ -78,6 +81,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
         _server = ServerHost.Build(options, _loaded.Configuration, source, store, Stop, [.. _features, new ServerFeature("Application", Adopt)]);
         _place.Notes.WriteTo(_server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
         await ServerHost.StartAsync(_server, _loaded.Warnings, tooFew, cancellationToken);
+        _hasStarted = true;
     }
 
     /// <inheritdoc/>
@@ -90,6 +94,10 @@ public class BayouServer : IHostedService, IAsyncDisposable
         if (_server is not null)
         {
             await _server.DisposeAsync();
+            if (!_hasStarted)
+            {
+                RemoveUnusedStore();
+            }
         }
 
         _place?.Dispose();
@@ -98,6 +106,18 @@ public class BayouServer : IHostedService, IAsyncDisposable
     /// <summary>The first database driver among the features; null if none has one.</summary>
     internal static IDatabaseDriver? DriverIn(IEnumerable<ServerFeature> features) =>
         features.Select(static feature => feature.Databases).FirstOrDefault(static driver => driver is not null);
+
+    private void RemoveUnusedStore()
+    {
+        try
+        {
+            _place!.RemoveIfUnused();
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            ServerLog.StoreNote(_logging.CreateLogger(ServerHost.LogCategory), $"The empty store of the failed start stays: {exception.Message}");
+        }
+    }
 
     /// <summary>Leaves signals to the application and forwards the log to it, without the routine lines of libraries.</summary>
     private void Adopt(WebApplicationBuilder builder, ServerOptions options)

@@ -98,6 +98,17 @@ internal sealed class ReadinessAnnouncer(
 
         ServerLog.ServerName(_server, identity.Name);
         ServerLog.ServerId(_server, identity.Id);
+        foreach (var file in new[] { options.ConfigFile, options.StreamingConfigFile }.OfType<string>().Distinct(StringComparer.Ordinal))
+        {
+            var path = Path.GetFullPath(file);
+            ServerLog.ConfigurationFile(_server, path);
+        }
+
+        if (options is { Role: ServerRole.Server, Streaming.Store: Grains.Interfaces.StoreKind.File })
+        {
+            ServerLog.DataDirectory(_server, options.StoreLocation);
+        }
+
         await endpoints.ListeningAsync().WaitAsync(stopping);
         if (uplink is null)
         {

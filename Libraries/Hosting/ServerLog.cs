@@ -14,6 +14,12 @@ internal static partial class ServerLog
     [LoggerMessage(5003, LogLevel.Information, "Starting bayou version {Version}")]
     public static partial void Starting(ILogger logger, string version);
 
+    [LoggerMessage(5090, LogLevel.Information, "Using configuration file: {Path}")]
+    public static partial void ConfigurationFile(ILogger logger, string path);
+
+    [LoggerMessage(5091, LogLevel.Information, "Using data directory: {Path}")]
+    public static partial void DataDirectory(ILogger logger, string path);
+
     [LoggerMessage(5004, LogLevel.Information, "Listening for client connections on {Address}")]
     public static partial void ListeningForClients(ILogger logger, System.Net.IPEndPoint address);
 

@@ -29,7 +29,7 @@ internal static class ImportCommand
         }
 
         var loaded = ServerConfiguration.Load(import.ServerArguments, environment);
-        if (loaded.Options is not { } options)
+        if (loaded.Options is null)
         {
             await output.WriteAsync(loaded.Output);
             await error.WriteAsync(loaded.ErrorOutput);
@@ -38,7 +38,7 @@ internal static class ImportCommand
 
         try
         {
-            var problem = await RunAsync(import, options, environment, output);
+            var problem = await RunAsync(import, await StoreCommand.ChooseStoreAsync(loaded, error), environment, output);
             if (problem is null)
             {
                 return 0;

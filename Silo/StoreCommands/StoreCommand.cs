@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Silo.Commands;
@@ -31,7 +32,7 @@ internal static class StoreCommand
         }
 
         var loaded = ServerConfiguration.Load(parsed.UnmatchedTokens, environment);
-        if (loaded.Options is not { } options)
+        if (loaded.Options is null)
         {
             await output.WriteAsync(loaded.Output);
             await error.WriteAsync(loaded.ErrorOutput);
@@ -40,7 +41,7 @@ internal static class StoreCommand
 
         try
         {
-            await run(parsed, options);
+            await run(parsed, await ChooseStoreAsync(loaded, error));
             return 0;
         }
         catch (Exception exception) when (exception is SourceException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
@@ -48,5 +49,18 @@ internal static class StoreCommand
             await error.WriteLineAsync($"bayou {command.Name}: {exception.Message}");
             return Failed;
         }
+    }
+
+    /// <summary>The options with the directory that a start would use.</summary>
+    /// <exception cref="IOException">A start would refuse to choose.</exception>
+    public static async Task<ServerOptions> ChooseStoreAsync(LoadResult loaded, TextWriter error)
+    {
+        var settled = StoreChoice.Settle(loaded);
+        foreach (var warning in settled.Warnings.Skip(loaded.Warnings.Count))
+        {
+            await error.WriteLineAsync($"bayou: warning: {warning}");
+        }
+
+        return settled.Options!;
     }
 }

@@ -159,6 +159,8 @@ public sealed class LifecycleTests
         Assert.Equal(1, await server.ExitAsync());
         Assert.Contains($"127.0.0.1:{port}: address already in use", server.Log, StringComparison.OrdinalIgnoreCase);
         Assert.DoesNotContain("   at ", server.Log, StringComparison.Ordinal);
+        Assert.Contains($"Using data directory: {directory.Path}", server.Log, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFileSystemEntries(directory.Path));
     }
 
     /// <summary>Waits until a file is there and has a text in it.</summary>

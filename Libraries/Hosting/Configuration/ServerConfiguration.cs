@@ -86,7 +86,8 @@ internal static class ServerConfiguration
             report.AddWithoutEffect(new Language.SourceLocation("command line"), flag);
         }
 
-        options = SettleKey(Settle(options, environment), environment);
+        var (directory, formerDirectory) = FindDirectories(options, report);
+        options = SettleKey(Settle(options, directory), environment);
         if (environment.Variables.GetValueOrDefault(PostgresVariable) is { Length: > 0 } postgres)
         {
             options = options with { Postgres = postgres, Sql = options.Sql with { Source = postgres } };
@@ -98,6 +99,7 @@ internal static class ServerConfiguration
             report.AddError(report.LocationOf("resolver_preload"), problem);
         }
 
+        CheckOddities(options, files, arguments.IsOn(FlagTable.Test) ? report.AddError : report.AddWarning, report);
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);
         RefuseUnprotected(options, report);
@@ -122,7 +124,14 @@ internal static class ServerConfiguration
             return TestPassed(options, warnings);
         }
 
-        return new LoadResult { Options = options, Warnings = warnings, Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment) };
+        var hasFiles = options is { Role: ServerRole.Server, Streaming.Store: StoreKind.File };
+        return new LoadResult
+        {
+            Options = options,
+            Warnings = warnings,
+            Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment),
+            FormerDirectory = hasFiles && formerDirectory is not null && environment.HasDirectory(formerDirectory) ? formerDirectory : null,
+        };
     }
 
     /// <summary>Treats an empty text as not given, as Go does for a start script's <c>-c "$FILE"</c> with the variable unset.</summary>
@@ -132,7 +141,7 @@ internal static class ServerConfiguration
     /// Derives the options that depend on others. An unlimited payload is bounded by the pending bytes of one client. A server with an uplink has no clients of
     /// its own; as with NATS Streaming, its <c>authorization</c> is its default login at the uplink.
     /// </summary>
-    private static ServerOptions Settle(ServerOptions options, ConfigurationEnvironment environment) => options with
+    private static ServerOptions Settle(ServerOptions options, string directory) => options with
     {
         Gateway = WithMonitoring(options.Gateway.Uplink.IsUsed ? WithoutClients(options.Gateway) : options.Gateway, options) with
         {
@@ -144,7 +153,7 @@ internal static class ServerConfiguration
                 : options.Gateway.Uplink,
             Cluster = FindCluster(options),
         },
-        Streaming = options.Streaming with { Directory = FindDirectory(options, environment) },
+        Streaming = options.Streaming with { Directory = directory },
         Peers = options.Peers is { } peers ? WithoutItself(peers) : null,
     };
 
@@ -206,12 +215,34 @@ internal static class ServerConfiguration
             : gateway;
 
     /// <summary>
-    /// Chooses the one directory for streams and channels: JetStream's <c>store_dir</c>, unless another streaming directory is set or the default one exists.
+    /// Chooses the one directory for streams and channels: the streaming directory if one is set, else JetStream's <c>store_dir</c>. Also returns the
+    /// <see cref="LoadResult.FormerDirectory"/>.
     /// </summary>
-    private static string FindDirectory(ServerOptions options, ConfigurationEnvironment environment)
+    private static (string Directory, string? Former) FindDirectories(ServerOptions options, ConfigReport report)
     {
         var (directory, usual) = (options.Streaming.Directory, new StreamingOptions().Directory);
-        return options.Gateway.JetStream.StoreDirectory is { } other && directory == usual && !environment.HasDirectory(usual) ? other : directory;
+        if (options.Gateway.JetStream.StoreDirectory is not { } storeDirectory || directory != usual || storeDirectory == usual)
+        {
+            return (directory, null);
+        }
+
+        // In a file without a streaming block the streaming keys stand at the top.
+        var isSet = report.LocationOf("streaming.dir") != Language.SourceLocation.None || report.LocationOf("dir") != Language.SourceLocation.None;
+        return isSet ? (usual, storeDirectory) : (storeDirectory, usual);
+    }
+
+    /// <summary>Finds what nats-server refuses in a test of its configuration. Released servers start with it, so a start only warns.</summary>
+    private static void CheckOddities(ServerOptions options, ConfigFiles files, Action<Language.SourceLocation, string> complain, ConfigReport report)
+    {
+        if (files.AreEmpty)
+        {
+            complain(Language.SourceLocation.None, $"{options.ConfigFile} has no settings");
+        }
+
+        if (options.Gateway.ServerName is { } name && name.Any(char.IsWhiteSpace))
+        {
+            complain(report.LocationOf("server_name"), "server_name must not contain spaces or line breaks");
+        }
     }
 
     /// <summary>Drops the options for clients, for a server that no client logs in to. Its credentials may be empty strings, which count as not set.</summary>
@@ -318,6 +349,9 @@ internal sealed record LoadResult
 {
     /// <summary>The options to start with; null where the process is to end.</summary>
     public ServerOptions? Options { get; init; }
+
+    /// <summary>Another directory that exists, and in which a released server with this configuration may have kept its store; null for none.</summary>
+    public string? FormerDirectory { get; init; }
 
     /// <summary>The signal to send to another process (<c>-signal</c>); null where this process is to do something itself.</summary>
     public string? Signal { get; init; }

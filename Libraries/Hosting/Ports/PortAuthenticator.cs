@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
-using Bayou.Records;
 using Bayou.Records.Network;
 using Microsoft.Extensions.Logging;
 

@@ -9,8 +9,56 @@ namespace Bayou.Hosting.Stores;
 /// <summary>A store in a data directory or in memory.</summary>
 internal sealed class DirectoryLocation(ServerOptions options, FileBudget files) : StoreLocation
 {
-    public override Task<ISiloStore> OpenAsync(Action<Exception> fail) => Task.FromResult<ISiloStore>(
-        Open(options.Streaming.Store == StoreKind.Memory ? new MemoryDisk() : OpenDisk(), new StorageOptions(), fail, TimeProvider.System));
+    private const string LockFile = "LOCK";
+
+    /// <summary>The names that the directory had before this start made a store in it; null if it has made none.</summary>
+    private HashSet<string>? _before;
+    private bool _hadDirectory;
+
+    /// <summary>The other servers of a fault tolerance group wait for this very store.</summary>
+    public override bool HasNewStore => _before is not null && options.Streaming.FaultToleranceGroup.Length == 0;
+
+    public override Task<ISiloStore> OpenAsync(Action<Exception> fail)
+    {
+        var isInMemory = options.Streaming.Store == StoreKind.Memory;
+        var store = Open(isInMemory ? new MemoryDisk() : OpenDisk(), new StorageOptions(), fail, TimeProvider.System);
+        if (!isInMemory && options.Streaming.Directory == options.Gateway.JetStream.StoreDirectory)
+        {
+            NoteChoice();
+        }
+
+        return Task.FromResult<ISiloStore>(store);
+    }
+
+    public override void RemoveIfUnused()
+    {
+        if (!HasNewStore)
+        {
+            return;
+        }
+
+        var directory = options.Streaming.Directory;
+        using (var disk = new RealDisk(directory))
+        {
+            // Other servers may count on a store that has become part of a cluster.
+            if (StoreSurvey.Of(disk) is not { HasChannels: false } survey || (options.Peers is not null && survey.Identity.Cluster != Guid.Empty))
+            {
+                return;
+            }
+
+            survey.GiveUp(disk);
+            foreach (var name in StoreSurvey.EntriesOfEmptyStore.Append(ChoiceNote.Name))
+            {
+                RemoveIfNew(name);
+            }
+        }
+
+        RemoveIfNew(LockFile);
+        if (!_hadDirectory && !Directory.EnumerateFileSystemEntries(directory).Any())
+        {
+            Directory.Delete(directory);
+        }
+    }
 
     /// <summary>
     /// Opens the store on a disk, with the sizes that no setting names. Damage that peers can mend is reported to the replicas; a server alone refuses to
@@ -32,13 +80,52 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
 
     public override Task<bool> IsFreeAsync(CancellationToken cancellation) => Task.FromResult(RealDisk.IsFree(options.Streaming.Directory));
 
+    private void NoteChoice()
+    {
+        try
+        {
+            ChoiceNote.Write(options.Streaming.Directory);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // A server must start on a full disk too.
+            Notes.Add($"{ChoiceNote.Name} cannot be written, which the next start tries again: {exception.Message}");
+        }
+    }
+
+    private void RemoveIfNew(string name)
+    {
+        if (_before!.Contains(name))
+        {
+            return;
+        }
+
+        var path = Path.Combine(options.Streaming.Directory, name);
+        if (Directory.Exists(path))
+        {
+            Directory.Delete(path, recursive: true);
+        }
+        else
+        {
+            File.Delete(path);
+        }
+    }
+
     private RealDisk OpenDisk()
     {
         var directory = options.Streaming.Directory;
+        _hadDirectory = Directory.Exists(directory);
+        var hadLock = File.Exists(Path.Combine(directory, LockFile));
         var disk = new RealDisk(directory, isShared: options.Streaming.FaultToleranceGroup.Length > 0, Notes.Add);
         StagedStore.Finish(directory, disk);
-        if (SiloStore.Exists(disk) || !SourceStore.Exists(directory))
+        if (SiloStore.Exists(disk))
         {
+            return disk;
+        }
+
+        if (!SourceStore.Exists(directory))
+        {
+            _before = disk.List(string.Empty).Where(name => hadLock || name != LockFile).ToHashSet(StringComparer.Ordinal);
             return disk;
         }
 

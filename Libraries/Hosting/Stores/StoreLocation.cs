@@ -23,6 +23,15 @@ internal abstract class StoreLocation : IDisposable
     /// <summary>Whether no other server has the store open; a standby server polls this.</summary>
     public abstract Task<bool> IsFreeAsync(CancellationToken cancellation);
 
+    /// <summary>Whether <see cref="OpenAsync"/> has made a store that <see cref="RemoveIfUnused"/> may remove.</summary>
+    public virtual bool HasNewStore => false;
+
+    /// <summary>Removes the store that a failed start has made, if nothing was stored in it. The store must be closed.</summary>
+    /// <exception cref="IOException">The store is still open, or cannot be removed.</exception>
+    public virtual void RemoveIfUnused()
+    {
+    }
+
     /// <summary>The error for a store of nats-streaming-server that was not imported: starting beside it would give empty channels.</summary>
     protected static IOException NotTakenOver(string source, string target) => new(
         $"There is a store of nats-streaming-server, and this server would begin beside it with nothing. Take it over first: bayou import {source}, with "

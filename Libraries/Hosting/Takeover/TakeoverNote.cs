@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Hosting.Stores;
 using Bayou.Import.JetStream;
 
 namespace Bayou.Hosting.Takeover;
@@ -23,8 +24,10 @@ internal static class TakeoverNote
 
     public static void Delete(string directory) => File.Delete(Path.Combine(directory, Name));
 
+    /// <summary>Also notes the choice of the directory, so that a store from a trial in the working folder does not stop the next start.</summary>
     public static void Write(string directory, LocalFiles files, Guid awaited)
     {
+        ChoiceNote.Write(directory);
         using var file = File.Create(Path.Combine(directory, Name));
         file.Write(Encoding.ASCII.GetBytes($"{files.Fingerprint(withTimes: false)}\n{awaited}\n"));
         file.Flush(flushToDisk: true);

@@ -24,6 +24,22 @@ public sealed class ConfigFilesTests
         Assert.Equal((Nats, Nats), (options.ConfigFile, options.StreamingConfigFile));
     }
 
+    [Theory]
+    [InlineData("# nothing", "has no settings")]
+    [InlineData("server_name: 'a b'", "server_name must not contain spaces")]
+    [InlineData("server_name: \"a\\nb\"", "server_name must not contain spaces")]
+    public void FileThatNatsServerRefusesInATest_FailsTheTest_AndStillStarts(string text, string complaint)
+    {
+        Assert.Contains(complaint, Assert.Single(Errors(LoadText(text, "-t"))), StringComparison.Ordinal);
+        var started = LoadText(text);
+        Assert.NotNull(started.Options);
+        Assert.Contains(complaint, Assert.Single(started.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void WholeNumberWithAPoint_IsShownWithIt() =>
+        Assert.EndsWith("must be a whole number, not 4222.0", Assert.Single(Errors(LoadText("port: 4222.0"))), StringComparison.Ordinal);
+
     [Fact]
     public void AnEmptyPath_IsNoFile() => Assert.Null(Valid(ServerConfiguration.Load(["-c", "", "-sc="], With())).ConfigFile);
 

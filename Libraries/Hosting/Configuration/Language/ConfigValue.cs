@@ -35,7 +35,8 @@ internal sealed record ConfigFloat(double Number) : ConfigValue
 {
     public override string Kind => "a number";
 
-    public override string Shown => Number.ToString(CultureInfo.InvariantCulture);
+    /// <summary>Keeps the point of a whole number, since the point is why a setting for whole numbers refuses it.</summary>
+    public override string Shown => Number.ToString(double.IsInteger(Number) ? "F1" : null, CultureInfo.InvariantCulture);
 }
 
 /// <summary>true, false, yes, no, on, off.</summary>

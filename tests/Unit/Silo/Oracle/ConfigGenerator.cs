@@ -19,7 +19,7 @@ internal sealed class ConfigGenerator(int seed)
         ("http", ["8222", "127.0.0.1:8222", "\"x\"", "1.5"]),
         ("http_port", ["8222", "\"8222\""]),
         ("monitor_port", ["8222", "off"]),
-        ("server_name", ["abc", "\"a b\"", "'x'", "5", "true", "1.5", "\"\\x41\\t\"", "\"\\q\"", "(\nblock\n)\n", "x'", "1kx", "$2a$11$abc"]),
+        ("ports_file_dir", ["abc", "\"a b\"", "'x'", "5", "true", "1.5", "\"\\x41\\t\"", "\"\\q\"", "(\nblock\n)\n", "x'", "1kx", "$2a$11$abc"]),
         ("client_advertise", ["\"a:1\"", "host:4222", "4222"]),
         ("debug", ["true", "YES", "off", "\"true\"", "1"]),
         ("trace", ["no", "On", "maybe"]),
