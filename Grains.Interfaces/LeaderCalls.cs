@@ -41,12 +41,6 @@ public static class LeaderCalls
         return await AtMostOnceAsync(time, () => change(stream()));
     }
 
-    /// <inheritdoc cref="CallFailures.IsAbsence"/>
-    public static bool IsAbsent(Exception exception) => exception.IsAbsence();
-
-    /// <inheritdoc cref="CallFailures.IsPassing"/>
-    public static bool IsPassing(Exception exception) => exception.IsPassing();
-
     private static async Task<T> RepeatAsync<T>(TimeProvider time, Func<Task<T>> call, Func<Exception, bool> mayRepeat, CancellationToken givenUp)
     {
         var search = new LeaderSearch(time);

@@ -31,7 +31,7 @@ public interface IStreamsGrain : IGrainWithIntegerKey
 
     /// <summary>The current settings of a stream, which may be a NATS Streaming channel; null if there is none.</summary>
     [Alias("Find")]
-    Task<StreamSettings?> FindAsync(string name);
+    Task<StreamSettings?> FindAsync(string name, bool withGroup = false);
 
     /// <summary>All streams, including NATS Streaming channels, sorted by name.</summary>
     [Alias("List")]

@@ -110,6 +110,12 @@ public sealed record StreamSettings
     /// <summary>The generation at which a move was last cancelled by force; 0 for never. The other home may have gone on with the stream.</summary>
     [Id(35)] public int Fork { get; init; }
 
+    /// <summary>
+    /// The group of the stream's channel, which no later stream of this name has. Not stored: 0 unless <see cref="IStreamsGrain.FindAsync"/> was asked for it,
+    /// and from an older server.
+    /// </summary>
+    [Id(50)] public ulong Group { get; init; }
+
     /// <summary>The stream's move from or to another cluster; null for none. Meanwhile the settings change only by updates that name their version.</summary>
     [Id(40)] public StreamMove? Move { get; init; }
 

@@ -60,7 +60,7 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
             }
         }
 
-        return await LeaderCalls.RetryAsync(time, () => grains.GetStream(origin).SettleLetterAsync(consumer, letter, isDropped)) switch
+        return await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(origin), grain => grain.SettleLetterAsync(consumer, letter, isDropped)) switch
         {
             { Outcome: ConsumerOutcome.Done } => null,
             { Outcome: ConsumerOutcome.Unavailable } refused => refused.Reason,

@@ -88,7 +88,7 @@ public sealed partial class StreamsGrain(
         return new StreamChange(StreamOutcome.Done, stream);
     }
 
-    public async Task<StreamSettings?> FindAsync(string name)
+    public async Task<StreamSettings?> FindAsync(string name, bool withGroup = false)
     {
         try
         {
@@ -100,7 +100,10 @@ public sealed partial class StreamsGrain(
             throw new LeaderMovedException("The metadata have no leader now.", exception);
         }
 
-        return Find(name);
+        var stream = Find(name);
+        return withGroup && stream is not null && host.Registry.PlacementOf(new ChannelName(stream.Channel)) is { } placement
+            ? stream with { Group = placement.Group.Value }
+            : stream;
     }
 
     public Task<StreamSettings[]> ListAsync()

@@ -67,7 +67,7 @@ internal sealed class ConsumerRequests(
                     : ApiErrors.ConsumerNotFound;
             case ApiOperation.ConsumerDelete:
                 _configs.Remove((stream.Name, subject.Consumer));
-                if (await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(subject.Consumer)) != true)
+                if (await LeaderCalls.AtMostOnceAsync(time, grain, leader => leader.DeleteConsumerAsync(subject.Consumer)) != true)
                 {
                     return ApiErrors.ConsumerNotFound;
                 }
@@ -109,7 +109,7 @@ internal sealed class ConsumerRequests(
 
     private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
         SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(ApiJson.Read<UnpinRequest>(body.Span).Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
-        : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
+        : await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
         : ApiErrors.ConsumerNotFound;
 
     private async Task<object> ResetAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
@@ -125,7 +125,7 @@ internal sealed class ConsumerRequests(
             return obstacle;
         }
 
-        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
+        var change = await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
         return change?.Consumer is { } reset ? Describe(reset) with { ResetSequence = reset.LastDelivered + 1 } : ApiErrors.ConsumerNotFound;
     }
 
@@ -350,7 +350,7 @@ internal sealed class ConsumerRequests(
             var read = () => grains.GetStream(found!.Channel).InspectConsumersAsync(consumer);
             consumers = found is null ? null : await streams.UnlessAbsentAsync(found, known.Config is null ? () => LeaderCalls.RetryAsync(time, read) : read);
         }
-        catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception) && !LeaderCalls.IsAbsent(exception))
+        catch (Exception exception) when (known.Config is not null && exception.IsPassing() && !exception.IsAbsence())
         {
             // A silo is being replaced. The pull does not wait for that, and goes by the limits that were read last.
             return (known.Config, found!.Channel);

@@ -101,10 +101,14 @@ internal sealed class JetStreamPage(
                 AccountDetails = await Task.WhenAll(accounts.Select(async account => new JetStreamAccount
                 {
                     Name = account.Key,
-                    StreamDetail = await Task.WhenAll(account.Select(stream => AskLeaderAsync(find(account.Key), AccountStreams.Shown(stream), everything))),
+                    StreamDetail = [.. (await Task.WhenAll(account.Select(stream => TryAskAsync(account.Key, stream)))).OfType<StreamDetail>()],
                 })),
             },
             identity.Name);
+
+        // A stream whose leader does not answer is left out, so that it does not take the figures of all others with it.
+        Task<StreamDetail?> TryAskAsync(string account, StreamSettings stream) =>
+            TryAsync(() => AskLeaderAsync(find(account), AccountStreams.Shown(stream), everything));
     }
 
     private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszOptions options) =>

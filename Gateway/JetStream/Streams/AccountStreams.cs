@@ -218,7 +218,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     public async Task<StreamChange> DeleteAsync(string name, ulong group = 0)
     {
-        var change = await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name), group));
+        var change = group == 0
+            ? await StreamDeletion.DeleteAsync(() => Streams, KeyOf(name), time)
+            : await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name), group));
         if (SuperCluster is { } cluster && !DirectoryEntry.IsRegional(name))
         {
             await cluster.Directory.AnnounceAsync();

@@ -487,7 +487,7 @@ internal sealed partial class StreamRequests(
         }
 
         var purge = new StreamPurge(request.Filter, request.Before, request.Keep);
-        var purged = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PurgeAsync(purge));
+        var purged = await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel), grain => grain.PurgeAsync(purge));
         return new PurgeResult(Success: true, purged ?? 0);
     }
 
@@ -522,7 +522,8 @@ internal sealed partial class StreamRequests(
             case { DenyDelete: true }: return ApiErrors.StreamMsgDeleteFailed("message delete not permitted");
         }
 
-        var isErased = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).RemoveAsync(request.Sequence, !request.NoErase));
+        var isErased = await LeaderCalls.AtMostOnceAsync(
+            time, () => grains.GetStream(stream.Channel), grain => grain.RemoveAsync(request.Sequence, !request.NoErase));
         if (isErased == true)
         {
             return new Done();

@@ -16,7 +16,7 @@ public sealed class ExceptionSerializationTests
 
         var received = Assert.IsType<LeaderMovedException>(SendAndReceive(new LeaderMovedException("It is served elsewhere.", reason)));
         Assert.Equal("It is served elsewhere.", received.Message);
-        Assert.True(LeaderCalls.IsPassing(received));
+        Assert.True(received.IsPassing());
         var inner = Assert.IsType<ReplicaUnavailableException>(received.InnerException);
         Assert.Equal((reason.Message, ReplicaUnavailability.NotLeader, "b"), (inner.Message, inner.Reason, inner.Leader));
     }

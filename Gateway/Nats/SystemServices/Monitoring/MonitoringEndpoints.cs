@@ -11,6 +11,7 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Grains.Interfaces;
 using Bayou.Records.Jobs;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -128,6 +129,10 @@ public static class MonitoringEndpoints
         catch (MonitoringQueryException e)
         {
             return MonitoringAnswer.BadRequest(e.Message);
+        }
+        catch (Exception exception) when (exception.IsFailedCall())
+        {
+            return Results.Text("The cluster does not answer now.", statusCode: StatusCodes.Status503ServiceUnavailable);
         }
     }
 
