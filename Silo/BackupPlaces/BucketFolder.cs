@@ -124,7 +124,8 @@ internal sealed class BucketFolder : IBackupFolder
         {
             return await call();
         }
-        catch (Exception exception) when (BucketLock.IsFailure(exception) && !(exception is OperationCanceledException && _cancellation.IsCancellationRequested))
+        catch (Exception exception) when (BucketLock.IsFailure(exception)
+            && !(exception is OperationCanceledException && _cancellation.IsCancellationRequested))
         {
             throw new IOException($"{UrlOf(name)}: {exception.Message}", exception);
         }
