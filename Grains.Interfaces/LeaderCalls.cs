@@ -29,8 +29,16 @@ public static class LeaderCalls
     /// <summary>
     /// Makes a call that must not run twice, such as a purge, which would then remove newer messages. It is repeated only while it is known not to be done.
     /// </summary>
-    public static Task<T> AtMostOnceAsync<T>(TimeProvider time, Func<Task<T>> call) =>
-        RepeatAsync(time, call, static failure => CallFailures.OutcomeOf(failure) == CallOutcome.NotDone, CancellationToken.None);
+    public static Task<T> AtMostOnceAsync<T>(TimeProvider time, Func<Task<T>> call) => RepeatAsync(
+        time,
+        () =>
+        {
+            // A change that is sent after the deadline would take effect behind its own error.
+            RequestDeadline.Passed.ThrowIfCancellationRequested();
+            return call();
+        },
+        static failure => CallFailures.OutcomeOf(failure) == CallOutcome.NotDone,
+        CancellationToken.None);
 
     /// <summary>
     /// Changes a stream by a call that must not run twice. A read goes first and waits out a change of leader, so that the change seldom meets one.

@@ -130,11 +130,12 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     private async Task<bool> TryPutAsync(string owner, GetObjectMetadataResponse? replaced)
     {
         // The tag that conditions compare is a hash of the content, so each write gets another content.
+        var content = Encoding.UTF8.GetBytes($"{owner} {Guid.NewGuid():N}\n");
         var request = new PutObjectRequest
         {
             BucketName = bucket,
             Key = key,
-            InputStream = new MemoryStream(Encoding.UTF8.GetBytes($"{owner} {Guid.NewGuid():N}\n")),
+            InputStream = new MemoryStream(content),
             UseChunkEncoding = false,
             IfNoneMatch = replaced is null ? "*" : null,
             IfMatch = replaced?.ETag,
@@ -149,6 +150,14 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
             || (replaced is not null && exception.StatusCode == HttpStatusCode.NotFound))
         {
             return false;
+        }
+        catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.NotImplemented && replaced is not null)
+        {
+            // Some servers know only the condition for new objects. There the look at the owner just before has to do.
+            request.IfMatch = null;
+            request.InputStream = new MemoryStream(content);
+            await s3.PutObjectAsync(request);
+            return true;
         }
     }
 }

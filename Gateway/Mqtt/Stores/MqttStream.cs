@@ -26,12 +26,16 @@ internal sealed class MqttStream : IPubAckWriter
     /// <summary>Most filters that are looked up one by one.</summary>
     private const int MaxLookups = 8;
 
+    /// <summary>After more polls in a row without an answer, the devices that wait are told by the end of their connections.</summary>
+    private const int MaxLostPolls = 3;
+
     private readonly StreamServices _services;
     private readonly ChannelName _channel;
     private readonly ChannelPublisher _publisher;
     private readonly StoredMessages _stored;
     private readonly AwaitedReplies<long, (ulong, PublishVerdict?)> _writes = new();
     private long _writeCount;
+    private int _lostPolls;
 
     public MqttStream(StreamSettings settings, InternalPublishers replies, StreamServices services)
     {
@@ -140,9 +144,10 @@ internal sealed class MqttStream : IPubAckWriter
         try
         {
             var excerpt = await AskAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: ""))) ?? throw Gone();
+            _lostPolls = 0;
             return excerpt with { Messages = Array.ConvertAll(excerpt.Messages, _stored.Open) };
         }
-        catch (TimeoutException)
+        catch (TimeoutException) when (Interlocked.Increment(ref _lostPolls) <= MaxLostPolls)
         {
             // The call was lost, as with a silent server. The caller asks again: a failure would disconnect every device that waits here.
             return new StreamExcerpt([], after, PendingCount: 0);

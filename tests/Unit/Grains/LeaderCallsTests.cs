@@ -80,6 +80,16 @@ public sealed class LeaderCallsTests
     }
 
     [Fact]
+    public async Task ChangeWhoseRequestHasNoTimeLeft_IsNotSent()
+    {
+        var (time, calls) = (new FakeTimeProvider(), 0);
+        using var deadline = RequestDeadline.Begin(TimeSpan.FromSeconds(1), time);
+        time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<TimeoutException>(() => LeaderCalls.AtMostOnceAsync(time, () => Task.FromResult(++calls)));
+        Assert.Equal(0, calls);
+    }
+
+    [Fact]
     public async Task WorkThatOutlivesItsRequest_HasNoDeadline()
     {
         var (time, slow) = (new FakeTimeProvider(), new TaskCompletionSource<int>());

@@ -26,9 +26,12 @@ public sealed class BucketFolderTests : IDisposable
         _s3.Dispose();
     }
 
-    [Fact]
-    public async Task LockOfABackupThatWasKilled_EndsAfterFiveMinutes()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task LockOfABackupThatWasKilled_EndsAfterFiveMinutes(bool lacksIfMatch)
     {
+        _s3.LacksIfMatch = lacksIfMatch;
         _s3.Store(Lock, [], owner: null);
         _time.Advance(TimeSpan.FromSeconds(299));
         Assert.StartsWith("Another backup is writing here.", (await Assert.ThrowsAsync<IOException>(_folder.LockAsync)).Message, StringComparison.Ordinal);

@@ -17,6 +17,8 @@ internal sealed class MemoryBucket(TimeProvider time)
     /// <summary>Whether each write comes twice, as when its first answer was an error.</summary>
     public bool RepeatsPuts { get; set; }
 
+    public bool LacksIfMatch { get; set; }
+
     public HttpStatusCode? DeleteRefusal { get; set; }
 
     /// <summary>How many of the next downloads break off.</summary>
@@ -31,6 +33,11 @@ internal sealed class MemoryBucket(TimeProvider time)
 
     public override Task<PutObjectResponse> PutObjectAsync(PutObjectRequest request, CancellationToken cancellationToken = default)
     {
+        if (LacksIfMatch && request.IfMatch is not null)
+        {
+            throw Refusal(HttpStatusCode.NotImplemented);
+        }
+
         for (var tries = RepeatsPuts ? 2 : 1; tries > 0; tries--)
         {
             if ((request.IfNoneMatch is not null && Has(request.Key)) || (request.IfMatch is not null && request.IfMatch != Find(request.Key).Tag))
