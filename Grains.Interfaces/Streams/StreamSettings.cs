@@ -133,14 +133,6 @@ public sealed record StreamSettings
         _ => StreamPhase.Open,
     };
 
-    public bool IsServed => Allows(StreamUse.Find);
-
-    public bool IsBeingRestored => Phase == StreamPhase.Restoring;
-
-    public bool IsMovingIn => Phase is StreamPhase.Migrating or StreamPhase.Arriving;
-
-    public bool IsHeld => Phase is StreamPhase.Held or StreamPhase.Left;
-
     /// <summary>Whether the stream's phase allows a use.</summary>
     public bool Allows(StreamUse use) => Phase.Allows(use);
 

@@ -20,10 +20,6 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.Replicas))]
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.Phase))]
-    [MapperIgnoreSource(nameof(StreamSettings.IsBeingRestored))]
-    [MapperIgnoreSource(nameof(StreamSettings.IsMovingIn))]
-    [MapperIgnoreSource(nameof(StreamSettings.IsHeld))]
-    [MapperIgnoreSource(nameof(StreamSettings.IsServed))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 
     [MapPropertyFromSource(nameof(StreamSettings.Republish), Use = nameof(RepublishOf))]
