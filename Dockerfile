@@ -17,6 +17,7 @@ COPY Engine/Storage/Storage.csproj Engine/Storage/
 COPY Engine/Replication/Replication.csproj Engine/Replication/
 COPY Engine/Storage.Postgres/Storage.Postgres.csproj Engine/Storage.Postgres/
 COPY Grains.Interfaces/Grains.Interfaces.csproj Grains.Interfaces/
+COPY Grains.Shared/Grains.Shared.csproj Grains.Shared/
 COPY Grains/Grains.csproj Grains/
 COPY Gateway/Nats/Gateway.csproj Gateway/Nats/
 COPY Gateway/Channels/Gateway.Channels.csproj Gateway/Channels/

@@ -6,6 +6,9 @@ namespace Bayou.Grains.Interfaces;
 /// <summary>Settings of a channel that NATS Streaming did not have, and clients cannot ask for (<c>bayou { channels { } }</c>).</summary>
 public sealed record ChannelPolicy
 {
+    /// <summary>Default for the number of messages that may wait behind others of their keys.</summary>
+    public const int DefaultMaxHeld = 2_000_000;
+
     /// <summary>Policy of NATS Streaming.</summary>
     public static readonly ChannelPolicy Default = new();
 
@@ -45,12 +48,12 @@ public sealed record ChannelPolicy
     public bool IsSingleActive { get; init; }
 
     /// <summary>
-    /// The setting of the <see cref="MessageKey"/> whose messages a queue group gets one at a time (<c>order_by</c>). Default none.
+    /// The setting of the <c>MessageKey</c> whose messages a queue group gets one at a time (<c>order_by</c>). Default none.
     /// </summary>
     public string? OrderBy { get; init; }
 
     /// <summary>Most messages of a queue group that wait behind others of their keys (<c>max_held</c>).</summary>
-    public int MaxHeld { get; init; } = MessageKey.DefaultMaxHeld;
+    public int MaxHeld { get; init; } = DefaultMaxHeld;
 
     /// <summary>
     /// How often an unacknowledged message is delivered to a subscription before it counts as acknowledged (<c>max_deliveries</c>). Default 0: for ever.

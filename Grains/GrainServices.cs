@@ -14,6 +14,7 @@ using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Restores;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Links;
 using Bayou.Records.Encryption;
 using Bayou.Records.Jobs;

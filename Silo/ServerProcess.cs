@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Transports.Sockets;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;

@@ -1,7 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;

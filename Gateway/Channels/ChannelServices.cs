@@ -1,6 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 

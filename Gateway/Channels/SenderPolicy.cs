@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Channels;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Channels;
 

@@ -16,6 +16,7 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;

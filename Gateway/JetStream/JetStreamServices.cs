@@ -9,6 +9,7 @@ using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Encryption;
 using Bayou.Records.Jobs;
 using Microsoft.Extensions.DependencyInjection;

@@ -6,7 +6,7 @@ using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

@@ -6,7 +6,7 @@ using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;

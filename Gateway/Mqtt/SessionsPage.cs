@@ -4,7 +4,7 @@ using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.SystemServices.Monitoring;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Mqtt;

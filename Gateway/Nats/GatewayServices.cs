@@ -17,6 +17,7 @@ using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Gateway.Transports.WebSockets;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;

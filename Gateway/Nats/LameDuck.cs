@@ -2,7 +2,6 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
-using Bayou.Grains.Interfaces;
 using Bayou.Records;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

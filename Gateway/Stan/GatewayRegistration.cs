@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Stan;

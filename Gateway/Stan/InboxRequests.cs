@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Stan;

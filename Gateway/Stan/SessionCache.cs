@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Gateway.Stan;
 

@@ -3,6 +3,7 @@ using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Calls;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 

@@ -5,6 +5,7 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

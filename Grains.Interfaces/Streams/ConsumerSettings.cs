@@ -99,7 +99,7 @@ public sealed record ConsumerSettings
 
     // Orleans runs no initializer, so a text that a released server does not send would be null.
 
-    /// <summary>The setting of the <see cref="MessageKey"/> whose messages are delivered one at a time; empty for none.</summary>
+    /// <summary>The setting of the <c>MessageKey</c> whose messages are delivered one at a time; empty for none.</summary>
     [Id(28)] public string OrderBy { get => field ?? string.Empty; init; }
 
     /// <summary>Most messages that wait behind others of their keys; 0 for the default.</summary>

@@ -77,13 +77,13 @@ public sealed record StreamSettings
     /// <summary>Streams whose messages this stream copies in addition to its own.</summary>
     [Id(24)] public StreamSource[] Sources { get; init; } = [];
 
-    /// <summary>Whether messages expire by their <see cref="MessageTtl"/>.</summary>
+    /// <summary>Whether messages expire by their <c>MessageTtl</c>.</summary>
     [Id(25)] public bool AllowsTtl { get; init; }
 
     /// <summary>Life of the marker that replaces a subject's last message when that expires; zero for no markers.</summary>
     [Id(26)] public TimeSpan MarkerTtl { get; init; }
 
-    /// <summary>Whether the stream publishes copies of messages that have a <see cref="MessageSchedule"/>.</summary>
+    /// <summary>Whether the stream publishes copies of messages that have a <c>MessageSchedule</c>.</summary>
     [Id(27)] public bool AllowsSchedules { get; init; }
 
     /// <summary>Whether each message is an increment, and is stored as the new total of its subject.</summary>

@@ -7,6 +7,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 

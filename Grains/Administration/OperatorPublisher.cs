@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Grains.Administration;

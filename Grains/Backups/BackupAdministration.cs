@@ -7,6 +7,7 @@ using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Google.Protobuf;

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Grains.Backups;
 

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Grains.Backups;

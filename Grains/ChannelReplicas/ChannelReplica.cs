@@ -4,6 +4,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Grains.Streams;
 using Bayou.Raft;
 using Bayou.Records;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Bayou.Grains.Channels.Log;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Replication;
 using Google.Protobuf;

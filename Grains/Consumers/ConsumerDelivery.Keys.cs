@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Storage;
@@ -47,7 +48,7 @@ internal sealed partial class ConsumerDelivery
             return state;
         }
 
-        (_order, _keys) = (new KeyOrder(Settings.MaxHeld > 0 ? Settings.MaxHeld : MessageKey.DefaultMaxHeld), _keys ?? new(Channel, Settings.OrderBy));
+        (_order, _keys) = (new KeyOrder(Settings.MaxHeld > 0 ? Settings.MaxHeld : ChannelPolicy.DefaultMaxHeld), _keys ?? new(Channel, Settings.OrderBy));
         if (state is null)
         {
             return null;

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Bayou.Grains.Channels;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 

@@ -1,6 +1,6 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Grains.Consumers;
 

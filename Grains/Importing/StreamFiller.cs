@@ -4,6 +4,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Import.Blocks;

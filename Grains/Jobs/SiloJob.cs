@@ -1,5 +1,5 @@
 using Bayou.Grains.ChannelReplicas;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Import;
 using Bayou.Records.Jobs;
 using Bayou.Replication;

@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Import;
 using Microsoft.Extensions.Logging;
 

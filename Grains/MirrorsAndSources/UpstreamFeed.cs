@@ -1,6 +1,7 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;

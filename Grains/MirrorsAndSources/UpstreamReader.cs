@@ -1,6 +1,8 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 
 namespace Bayou.Grains.MirrorsAndSources;

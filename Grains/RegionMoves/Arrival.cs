@@ -8,6 +8,7 @@ using Bayou.Grains.LiveMigration;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.RegionMoves;

@@ -1,7 +1,7 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
+using Bayou.Grains.Shared.Calls;
 using Google.Protobuf;
 
 namespace Bayou.Grains.RegionMoves;

@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Grains.RegionMoves;
 

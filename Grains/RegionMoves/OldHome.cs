@@ -7,6 +7,8 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Loading;
 using Google.Protobuf;
 
 namespace Bayou.Grains.RegionMoves;

@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 

@@ -1,9 +1,10 @@
 using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
 using Bayou.Replication;
 

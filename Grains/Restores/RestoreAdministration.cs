@@ -4,6 +4,7 @@ using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Google.Protobuf;

@@ -3,6 +3,8 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Sessions;

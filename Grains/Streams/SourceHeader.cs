@@ -1,5 +1,6 @@
 using System.Globalization;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Grains.Streams;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;

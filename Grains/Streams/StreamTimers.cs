@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;

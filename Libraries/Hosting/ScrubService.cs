@@ -1,4 +1,4 @@
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Bayou.Storage;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.LiveMigration;
 using Bayou.Grains.MirrorsAndSources;
 using Bayou.Grains.RegionMoves;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;

@@ -1,4 +1,4 @@
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
 
 namespace Bayou.Hosting;

@@ -1,6 +1,6 @@
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Silo.Commands;
 

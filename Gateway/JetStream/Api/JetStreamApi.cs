@@ -15,6 +15,9 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 

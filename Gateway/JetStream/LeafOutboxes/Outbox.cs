@@ -4,6 +4,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Jobs;
 using Microsoft.Extensions.Hosting;

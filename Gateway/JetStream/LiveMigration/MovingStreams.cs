@@ -5,6 +5,7 @@ using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.LiveMigration;

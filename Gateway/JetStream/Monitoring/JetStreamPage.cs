@@ -9,6 +9,7 @@ using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.JetStream.Monitoring;

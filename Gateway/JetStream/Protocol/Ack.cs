@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;

@@ -152,7 +152,7 @@ internal sealed record ConsumerLimits
     public long MaxAckPending { get; init; }
 }
 
-/// <summary>A subject pattern, and the subject that matching messages get instead; see <see cref="Grains.Interfaces.Streams.SubjectTransform"/>.</summary>
+/// <summary>A subject pattern, and the subject that matching messages get instead; see <see cref="Grains.Shared.Transforms.SubjectTransform"/>.</summary>
 internal sealed record TransformConfig
 {
     [JsonPropertyName("src")]

@@ -6,6 +6,8 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 

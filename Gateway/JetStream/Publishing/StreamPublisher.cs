@@ -7,6 +7,9 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Limits;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Publishing;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using static Bayou.Gateway.JetStream.Protocol.ConsumerMetadata;
 
 namespace Bayou.Gateway.JetStream.Rules;

@@ -1,5 +1,5 @@
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 
 namespace Bayou.Gateway.JetStream.Rules;
 

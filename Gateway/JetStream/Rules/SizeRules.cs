@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 

@@ -7,8 +7,8 @@ using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 

@@ -10,6 +10,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Snapshots;

@@ -5,9 +5,11 @@ using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Loading;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Streams;
 

@@ -1,7 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Gateway.JetStream.Streams;
 

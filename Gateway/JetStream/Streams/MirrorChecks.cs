@@ -1,5 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Streams;
 

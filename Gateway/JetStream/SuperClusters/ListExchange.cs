@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;

@@ -1,7 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;

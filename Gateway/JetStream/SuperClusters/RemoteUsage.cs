@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 

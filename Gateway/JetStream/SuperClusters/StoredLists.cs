@@ -1,5 +1,5 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 

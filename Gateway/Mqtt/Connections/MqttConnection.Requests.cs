@@ -2,7 +2,7 @@ using System.Text;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Connections;

@@ -1,6 +1,6 @@
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Gateway.Accounts;
 

@@ -2,7 +2,7 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Accounts;

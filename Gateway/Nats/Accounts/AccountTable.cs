@@ -4,6 +4,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Gateway.Accounts;
 

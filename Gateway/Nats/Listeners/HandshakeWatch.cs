@@ -3,7 +3,7 @@ using System.Net.Security;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Tls;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway.Listeners;

@@ -1,7 +1,7 @@
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Transports.Tls;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

@@ -1,5 +1,5 @@
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Logins;
 

@@ -1,4 +1,4 @@
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Protocol;
 

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
-using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 

@@ -1,5 +1,5 @@
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 

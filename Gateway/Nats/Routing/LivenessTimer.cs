@@ -1,6 +1,6 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Routing;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Routing;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Routing;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 
 namespace Bayou.Gateway.Routing;
 

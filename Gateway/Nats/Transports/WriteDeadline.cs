@@ -1,4 +1,4 @@
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Transports;
 

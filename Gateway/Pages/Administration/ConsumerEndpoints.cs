@@ -3,6 +3,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Pages.Administration;
 

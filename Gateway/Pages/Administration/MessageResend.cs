@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Pages.Administration;
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Streaming;

@@ -1,7 +1,7 @@
 using System.Net;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Configuration;
 

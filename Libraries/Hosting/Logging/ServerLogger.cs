@@ -1,5 +1,5 @@
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Logging;

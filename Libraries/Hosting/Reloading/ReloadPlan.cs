@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Schema;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Reloading;
 

@@ -1,7 +1,7 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Hosting.Configuration;
 using Bayou.Replication;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Import;

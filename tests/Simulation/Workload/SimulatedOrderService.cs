@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Checker;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Simulation.Engine;
 using Bayou.Simulation.Run;

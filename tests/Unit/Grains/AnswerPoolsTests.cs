@@ -2,6 +2,7 @@ using System.Reflection;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Calls;
 using Orleans.Runtime;
 using Orleans.Serialization.Invocation;
 using Xunit;
@@ -17,7 +18,7 @@ public sealed class AnswerPoolsTests
         AnswerPools.Limit();
         Assert.False(KeepsAll(ResponseCompletionSourcePool.Get, ResponseCompletionSourcePool.Return));
         var keepsAll = typeof(AnswerPoolsTests).GetMethod(nameof(KeepsAllOf), BindingFlags.Static | BindingFlags.NonPublic)!;
-        var answers = new[] { typeof(ChannelClient), typeof(ReplicaHost), typeof(StanGateway) }
+        var answers = new[] { typeof(IChannelGrain), typeof(ReplicaHost), typeof(StanGateway) }
             .SelectMany(static type => type.Assembly.GetTypes())
             .Where(static type => type.IsInterface && type.IsAssignableTo(typeof(IAddressable)))
             .SelectMany(static type => type.GetMethods().Select(static method => method.ReturnType).Where(static answer => answer.IsGenericType))

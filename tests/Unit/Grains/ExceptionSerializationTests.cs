@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Raft;
 using Bayou.Replication;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
 using Bayou.Replication;
 using Microsoft.Extensions.Time.Testing;

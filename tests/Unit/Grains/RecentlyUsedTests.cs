@@ -1,4 +1,4 @@
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,5 +1,5 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
+using Bayou.Records;
 using CsCheck;
 using Xunit;
 

@@ -21,8 +21,9 @@ public sealed partial class ProjectTests
         ["Storage.Postgres"] = ["Records", "Storage"],
         ["Replication"] = ["Links", "Raft", "Records", "Storage"],
         ["Grains.Interfaces"] = ["Records"],
-        ["Grains"] = ["Grains.Interfaces", "Import", "Links", "Raft", "Records", "Replication", "Storage"],
-        ["Gateway"] = ["Grains.Interfaces", "Records"],
+        ["Grains.Shared"] = ["Grains.Interfaces"],
+        ["Grains"] = ["Grains.Interfaces", "Grains.Shared", "Import", "Links", "Raft", "Records", "Replication", "Storage"],
+        ["Gateway"] = ["Grains.Interfaces", "Grains.Shared", "Records"],
         ["Gateway.Channels"] = ["Gateway"],
         ["Gateway.Stan"] = ["Gateway.Channels"],
         ["Gateway.Mqtt"] = ["Gateway.JetStream"],
@@ -41,6 +42,7 @@ public sealed partial class ProjectTests
         [
             "Client", "Dashboard", "Gateway", "Gateway.Channels", "Gateway.JetStream", "Gateway.Pages", "Gateway.Stan", "Grains", "Grains.Interfaces",
             "Hosting", "Import", "Links", "Postgres", "Raft", "Records", "Replication", "Storage", "Storage.Postgres", "Telemetry", "Gateway.Mqtt",
+            "Grains.Shared",
         ],
     };
 

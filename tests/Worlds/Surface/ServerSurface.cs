@@ -46,7 +46,8 @@ internal static class ServerSurface
         select item;
 
     private static IEnumerable<SurfaceItem> MetadataKeys() =>
-        Find(@"const string \w+ = ""(bayou\.\w+)"";", "Gateway/JetStream", "Grains.Interfaces").Select(static key => new SurfaceItem($"metadata {key}"));
+        Find(@"const string \w+ = ""(bayou\.\w+)"";", "Gateway/JetStream", "Grains.Interfaces", "Grains.Shared")
+            .Select(static key => new SurfaceItem($"metadata {key}"));
 
     /// <summary>Requests are parsed by list patterns whose words come first, such as <c>["STREAM", "INFO", var stream] =></c>.</summary>
     private static IEnumerable<SurfaceItem> ApiSubjects() =>
@@ -55,8 +56,8 @@ internal static class ServerSurface
         select new SurfaceItem($"subject {subject}", $@"^subject {Regex.Escape(subject)}(\.|$)");
 
     private static IEnumerable<SurfaceItem> Headers() =>
-        Find(@"""((?:Nats|Bayou|Nmqtt|KV)(?:-[A-Za-z]+)+)[:""]", "Gateway", "Grains", "Grains.Interfaces")
-            .Concat(Find(@"name\.SequenceEqual\(""([\w-]+)""u8\)", "Grains.Interfaces/Streams/PublishHeaders.cs").Select(static name => $"Nats-{name}"))
+        Find(@"""((?:Nats|Bayou|Nmqtt|KV)(?:-[A-Za-z]+)+)[:""]", "Gateway", "Grains", "Grains.Interfaces", "Grains.Shared")
+            .Concat(Find(@"name\.SequenceEqual\(""([\w-]+)""u8\)", "Grains.Shared/Headers/PublishHeaders.cs").Select(static name => $"Nats-{name}"))
             .Select(static name => new SurfaceItem($"header {name}"));
 
     private static IEnumerable<SurfaceItem> Packets() =>

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Peers.Dialing;

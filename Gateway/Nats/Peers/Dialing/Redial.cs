@@ -1,4 +1,3 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Records;
 using Bayou.Records.Retries;
 

@@ -3,7 +3,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Peers.Leaves;
 

@@ -5,7 +5,6 @@ using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
-using Bayou.Grains.Interfaces;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 

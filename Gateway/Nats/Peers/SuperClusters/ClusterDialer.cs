@@ -3,7 +3,6 @@ using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 

@@ -5,7 +5,7 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.SystemServices.Claims;

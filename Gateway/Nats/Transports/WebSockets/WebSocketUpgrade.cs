@@ -5,7 +5,7 @@ using System.Net.WebSockets;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;

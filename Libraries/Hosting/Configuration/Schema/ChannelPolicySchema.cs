@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Configuration.Schema;
 

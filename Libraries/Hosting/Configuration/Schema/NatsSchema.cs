@@ -1,7 +1,7 @@
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Logging;
+using Bayou.Records;
 using static Bayou.Hosting.Configuration.Schema.OptionType;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,5 +1,5 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Configuration.Schema;
 

@@ -3,8 +3,8 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 using static Bayou.Hosting.Configuration.Schema.OptionType;
 
 namespace Bayou.Hosting.Configuration.Schema;

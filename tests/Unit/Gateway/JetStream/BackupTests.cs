@@ -2,6 +2,8 @@ using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Import.Blocks;
 using Xunit;
 

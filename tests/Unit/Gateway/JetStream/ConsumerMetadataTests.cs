@@ -1,7 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;

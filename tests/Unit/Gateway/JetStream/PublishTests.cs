@@ -1,6 +1,6 @@
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;

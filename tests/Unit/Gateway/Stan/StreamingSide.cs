@@ -8,6 +8,7 @@ using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Links;
 using Bayou.Records;
 using Bayou.Unit.Gateway.Routing;

@@ -3,6 +3,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Xunit;
 

@@ -2,6 +2,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Consumers;

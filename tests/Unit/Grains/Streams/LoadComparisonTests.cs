@@ -1,5 +1,5 @@
-using Bayou.Grains.Interfaces.Loading;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;

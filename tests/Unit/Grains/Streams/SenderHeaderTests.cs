@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;

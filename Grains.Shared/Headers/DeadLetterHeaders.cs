@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Records;
+
+namespace Bayou.Grains.Shared.Headers;
+
+/// <summary>The headers in which a consumer's dead letter names its origin. They are among the <see cref="ReservedHeaders"/>.</summary>
+/// <param name="Stream">The stream of the original, without its account.</param>
+/// <param name="Consumer">The consumer that gave it up.</param>
+/// <param name="Sequence">The original's sequence.</param>
+/// <param name="Timestamp">When the original was stored, in Unix nanoseconds.</param>
+/// <param name="Deliveries">How often it was delivered.</param>
+/// <param name="IsTerminated">Whether a client ended it, and not the delivery limit.</param>
+/// <param name="Detail">The reason that the client gave; null for none.</param>
+public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Sequence, long Timestamp, uint Deliveries, bool IsTerminated, string? Detail)
+{
+    public const string Prefix = "Nats-Dead-Letter-";
+
+    /// <summary>Most bytes of a client's reason that are kept.</summary>
+    public const int MaxDetailBytes = 512;
+
+    /// <summary>These come from clients, and so have names that encryption at rest hides.</summary>
+    private const string ClientPrefix = "Bayou-Dead-Letter-";
+
+    public string Reason => IsTerminated ? "terminated" : "max_deliver";
+
+    /// <summary>The lines by which the letters of a consumer are searched for.</summary>
+    public static string LinesOf(string stream, string consumer) => $"{Prefix}Stream: {stream}\r\n{Prefix}Consumer: {consumer}\r\n";
+
+    /// <summary>Reads the headers of a message; null if it is no dead letter.</summary>
+    public static DeadLetterHeaders? Read(ReadOnlySpan<byte> headers) =>
+        HeaderBlock.FindText(headers, "Nats-Dead-Letter-Stream"u8) is { } stream && HeaderBlock.FindText(headers, "Nats-Dead-Letter-Consumer"u8) is { } consumer
+        && ulong.TryParse(HeaderBlock.Find(headers, "Nats-Dead-Letter-Sequence"u8), CultureInfo.InvariantCulture, out var sequence)
+        && long.TryParse(HeaderBlock.Find(headers, "Nats-Dead-Letter-Time"u8), CultureInfo.InvariantCulture, out var timestamp)
+        && uint.TryParse(HeaderBlock.Find(headers, "Nats-Dead-Letter-Deliveries"u8), CultureInfo.InvariantCulture, out var deliveries)
+            ? new(
+                stream, consumer, sequence, timestamp, deliveries, HeaderBlock.Find(headers, "Nats-Dead-Letter-Reason"u8).SequenceEqual("terminated"u8),
+                HeaderBlock.FindText(headers, "Bayou-Dead-Letter-Detail"u8))
+            : null;
+
+    /// <summary>The headers of a letter as they go back to its stream, under a message id.</summary>
+    public static byte[] Remove(ReadOnlySpan<byte> headers, string id) =>
+        HeaderBlock.Rewrite(headers, $"Nats-Msg-Id: {id}\r\n{Prefix}Resent: 1\r\n", "Nats-", ClientPrefix);
+
+    /// <summary>
+    /// Whether a message is a dead letter that was sent again for one consumer alone, whose name is then in its reply field.
+    /// </summary>
+    public static bool IsResent(in Record message) =>
+        !message.ReplyTo.IsEmpty && !HeaderBlock.Find(message.Headers, "Nats-Dead-Letter-Resent"u8).IsEmpty;
+
+    /// <summary>The headers of the letter. Those that the original's stream has acted on are left out, or the next stream would act on them too.</summary>
+    /// <remarks>Any user who may make a consumer can choose where its letters go, so the original's sender is not vouched for.</remarks>
+    public byte[] AddTo(ReadOnlySpan<byte> original, string id)
+    {
+        var lines = string.Create(
+            CultureInfo.InvariantCulture,
+            $"Nats-Msg-Id: {id}\r\n{LinesOf(Stream, Consumer)}{Prefix}Sequence: {Sequence}\r\n{Prefix}Time: {Timestamp}\r\n"
+                + $"{Prefix}Deliveries: {Deliveries}\r\n{Prefix}Reason: {Reason}\r\n");
+        var detail = string.Concat((Detail ?? "").Select(static letter => char.IsControl(letter) ? ' ' : letter));
+        byte[] added =
+        [
+            .. Encoding.UTF8.GetBytes(lines),
+            .. HeaderBlock.Line("Bayou-Dead-Letter-Detail"u8, Encoding.UTF8.GetBytes(detail)),
+            .. HeaderBlock.Line("Bayou-Dead-Letter-Msg-Id"u8, HeaderBlock.Find(original, "Nats-Msg-Id"u8)),
+        ];
+        return HeaderBlock.Rewrite(SenderHeader.Distrust(original), added.AsSpan(), "Nats-", ClientPrefix);
+    }
+}

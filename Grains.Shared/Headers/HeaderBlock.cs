@@ -1,0 +1,93 @@
+using System.Buffers;
+using System.Text;
+
+namespace Bayou.Grains.Shared.Headers;
+
+/// <summary>Reads and rewrites a message's header block: a version line, a line for each header, and a blank line.</summary>
+public static class HeaderBlock
+{
+    private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
+
+    private static ReadOnlySpan<byte> Version => "NATS/1.0\r\n"u8;
+
+    /// <summary>
+    /// The part of a block that counts: the version line and the whole lines after it, up to the first blank one. Clients can send any bytes as a block, and
+    /// all who read or rewrite it must see the same lines.
+    /// </summary>
+    public static ReadOnlySpan<byte> LinesOf(ReadOnlySpan<byte> block) => block.StartsWith(LineEnd) ? []
+        : (block.IndexOf("\r\n\r\n"u8) is >= 0 and var blank ? blank : block.LastIndexOf(LineEnd)) is >= 0 and var end ? block[..(end + LineEnd.Length)]
+        : [];
+
+    /// <summary>Whether a block begins with a status, as in <c>NATS/1.0 404</c>, by which the server tells clients about their requests.</summary>
+    public static bool HasStatus(ReadOnlySpan<byte> block) => block.StartsWith(Version[..^LineEnd.Length]) && !block.StartsWith(Version);
+
+    /// <summary>Copies a block without its status; empty if nothing else is in it.</summary>
+    public static byte[] WithoutStatus(ReadOnlySpan<byte> block) =>
+        LinesOf(block) is { IsEmpty: false } lines && lines[(lines.IndexOf(LineEnd) + LineEnd.Length)..] is { IsEmpty: false } rest
+            ? [.. Version, .. rest, .. LineEnd]
+            : [];
+
+    /// <summary>The line of a header, with its line end; empty for an empty value.</summary>
+    public static byte[] Line(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) => value.IsEmpty ? [] : [.. name, .. ": "u8, .. value, .. LineEnd];
+
+    /// <summary>The first value of a header that is not empty, or an empty span. Names are case-sensitive, as in nats-server.</summary>
+    public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)
+    {
+        headers = LinesOf(headers);
+        while (headers.IndexOf(name) is >= 0 and var start)
+        {
+            var beginsLine = headers[..start].EndsWith(LineEnd);
+            headers = headers[(start + name.Length)..];
+            if (beginsLine && headers is [(byte)':', .. var rest] && rest[..rest.IndexOf(LineEnd)].TrimStart((byte)' ') is { IsEmpty: false } value)
+            {
+                return value;
+            }
+        }
+
+        return [];
+    }
+
+    /// <summary>The same as a text; null if there is no such header.</summary>
+    public static string? FindText(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name) =>
+        Find(headers, name) is { IsEmpty: false } value ? Encoding.UTF8.GetString(value) : null;
+
+    /// <summary>Copies a block, which may be empty, and changes its lines.</summary>
+    /// <param name="headers">The block.</param>
+    /// <param name="added">Lines to append, each with its line end.</param>
+    /// <param name="dropped">Beginnings of the lines to leave out.</param>
+    public static byte[] Rewrite(ReadOnlySpan<byte> headers, string added, params ReadOnlySpan<string> dropped) =>
+        Rewrite(headers, Encoding.UTF8.GetBytes(added).AsSpan(), dropped);
+
+    /// <summary>The same for lines with values from a message, which need not be UTF-8.</summary>
+    public static byte[] Rewrite(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> added, params ReadOnlySpan<string> dropped)
+    {
+        var written = new ArrayBufferWriter<byte>(headers.Length + added.Length + 16);
+        headers = headers.IndexOf(LineEnd) > 0 ? headers : Version;
+        while (headers.IndexOf(LineEnd) is > 0 and var length)
+        {
+            var line = headers[..(length + LineEnd.Length)];
+            headers = headers[line.Length..];
+            if (written.WrittenCount == 0 || !BeginsWithAny(line, dropped))
+            {
+                written.Write(line);
+            }
+        }
+
+        written.Write(added);
+        written.Write(LineEnd);
+        return written.WrittenSpan.ToArray();
+    }
+
+    private static bool BeginsWithAny(ReadOnlySpan<byte> line, ReadOnlySpan<string> beginnings)
+    {
+        foreach (var beginning in beginnings)
+        {
+            if (line.Length >= beginning.Length && Ascii.Equals(line[..beginning.Length], beginning))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}
