@@ -20,11 +20,13 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.Replicas))]
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.Phase))]
+    [MapperIgnoreSource(nameof(StreamSettings.Group))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 
     [MapPropertyFromSource(nameof(StreamSettings.Republish), Use = nameof(RepublishOf))]
     [MapProperty(nameof(StreamRecord.Tags), nameof(StreamSettings.Tags), Use = nameof(TagsOf))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsCapturing))]
+    [MapperIgnoreTarget(nameof(StreamSettings.Group))]
     public static partial StreamSettings ToSettings(StreamRecord record, string channel, int replicas);
 
     [MapperIgnoreSource(nameof(StreamSource.Key))]
