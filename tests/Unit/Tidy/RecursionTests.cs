@@ -24,6 +24,8 @@ public sealed class RecursionTests
             StreamRemovals.RemoveDone SubscriptionDelivery.LetFollow TimerTurns.PostTurn
             """,
         ["A flag keeps each task of a delivery from being started again while it runs."] = "DeliveryPump.Pump",
+        ["A job that connects has a supervisor for its copies, and those have none."] = "JobSupervisor.RunAsync",
+        ["The call goes to the base class, and not to the override."] = "StreamFeeds.ExecuteAsync",
         ["A socket takes less than it was given only when it is about to fail."] = "SystemSocket.SendAllAsync",
         ["A publisher has at most MaxClosedBatches waiting."] = "ChannelPublisher.AwaitAnswerAsync",
         ["The parts double in length, so there are at most 64."] =
