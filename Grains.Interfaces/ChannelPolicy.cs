@@ -1,5 +1,4 @@
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Interfaces;
 
