@@ -29,6 +29,7 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(StreamSettings.Move))]
     [MapperIgnoreTarget(nameof(StreamSettings.Generation))]
     [MapperIgnoreTarget(nameof(StreamSettings.Fork))]
+    [MapperIgnoreTarget(nameof(StreamSettings.Group))]
     [MapperIgnoreTarget(nameof(StreamSettings.IsArriving))]
     [MapperIgnoreTarget(nameof(StreamSettings.MovedTo))]
     public static partial StreamSettings ToSettings(StreamConfig config, string channel, long created);
