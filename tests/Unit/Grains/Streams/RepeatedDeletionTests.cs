@@ -44,7 +44,7 @@ public sealed class RepeatedDeletionTests
             TimeProvider.System);
 
         Assert.Equal(isOlderServer, await Record.ExceptionAsync(() => deletion) is SiloUnavailableException);
-        Assert.Equal(["new"], (await streams.FindAsync("S"))?.Subjects);
+        Assert.Equal(["new"], (await streams.FindAsync("S"))?.Subjects ?? []);
 
         async Task<StreamChange> DeleteAsync(ulong group)
         {
