@@ -26,13 +26,13 @@ internal sealed class MoveHold(ChannelReplica channel)
         return proposal.Applied;
     }
 
-    /// <summary>As the leader: refuses changes to the messages of a stream that is held or being filled. The gap after a power cut changes none.</summary>
+    /// <summary>As the leader: refuses changes to the messages of a stream that is held or being filled. Leaving out lost sequences changes none.</summary>
     public bool RefusesWhileStill(Proposal proposal)
     {
         var isHeld = channel.Tail is { Hold: not 0 };
         var refuses = proposal switch
         {
-            PublishProposal => isHeld || MayOpenSoon(),
+            PublishProposal publish => (isHeld && !SequenceGaps.ArePlaceholders(publish.Header)) || MayOpenSoon(),
             RemovalProposal => isHeld && !channel.Gaps.AwaitsGap,
             PurgeProposal or MirrorProposal => isHeld,
             _ => false,

@@ -52,6 +52,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         ReplicaUnavailability? reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
             : services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
+            : SequenceGaps.ArePlaceholders(proposal.Header) ? null
             : channel.Quota?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
             : null;
         if (reason is not null)

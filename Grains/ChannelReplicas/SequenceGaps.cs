@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
@@ -30,11 +31,14 @@ internal sealed class SequenceGaps(ChannelReplica channel, ReplicaServices servi
     /// <summary>Whether publishes have to wait until the gap is proposed, also those that were queued before it.</summary>
     public bool AwaitsGap => _mayLackUnsynced && MayLackUnsynced;
 
+    /// <summary>Whether a batch has only placeholders. They add no message, and the start waits for them, so no hold or quota may refuse them.</summary>
+    public static bool ArePlaceholders(in RecordBatch batch) => batch is { ProducerId: 0, IsSkipped: true };
+
     /// <summary>Fills the sequences of lost messages with placeholders, before any client publishes. Returns the range; null if nothing was filled.</summary>
     public async Task<SequenceRange?> LeaveOutLostAsync(CancellationToken cancellation)
     {
-        // A mirror copies the lost messages from the other server again.
-        if (LostCount == 0 || channel.Mirror == MirrorStage.Copying)
+        // A mirror copies the lost messages from the other server again. A stream that is being filled gets its sequences from elsewhere too.
+        if (LostCount == 0 || channel.Mirror == MirrorStage.Copying || channel.Stream?.Allows(StreamUse.Load) == true)
         {
             return null;
         }

@@ -1,9 +1,12 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Storage;
+using Bayou.TestKit;
 using Bayou.Unit.Grains.Consumers;
 using Xunit;
 
@@ -60,6 +63,30 @@ public sealed class StreamPhaseTests
             batch.Add(NewRecord.Of("orders"u8, [], [], [], "message"u8));
             return ((IPublishPort)fixture).PublishAsync(channel.Name, new BatchBytes(batch.Build(0, 0)));
         }
+    }
+
+    [Theory]
+    [InlineData(StreamPhase.Restoring)]
+    [InlineData(StreamPhase.Migrating)]
+    [InlineData(StreamPhase.Held)]
+    public async Task StartAfterALoss_Ends_AlthoughAStreamTakesNoPublishes(StreamPhase phase)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var stream = phase switch { StreamPhase.Restoring => Orders.ForRestore(), StreamPhase.Migrating => Orders.ForMove(), _ => Orders };
+        Assert.Null((await fixture.Host.CreateStreamAsync(stream)).Error);
+        var channel = (await fixture.Host.OpenChannelAsync(new ChannelName(Orders.Channel), maxChannels: 0)).Channel!;
+        await channel.QueryStreamAsync(static _ => true);
+        if (phase == StreamPhase.Held)
+        {
+            await channel.Hold.BeginAsync(ulong.MaxValue);
+        }
+
+        var recovered = new RecoveredGroup
+        {
+            Group = channel.Group, HardState = default!, AppliedIndex = 0, AppliedTerm = 0, State = default, Entries = [], LostCount = 3,
+        };
+        var leaving = new SequenceGaps(channel, fixture.Host.Services, recovered).LeaveOutLostAsync(ConsumerFixture.Cancellation);
+        Assert.Equal(phase == StreamPhase.Held ? 3UL : null, (await leaving.WaitAsync(Timeouts.Long, ConsumerFixture.Cancellation))?.Last);
     }
 
     [Fact]
