@@ -13,6 +13,7 @@ public sealed class BackupReader
     private readonly Stream _source;
     private readonly Stream? _copy;
     private readonly BackupHead _head;
+    private readonly List<BackupRemark> _found = [];
     private long _offset;
     private int _channels;
     private long _messages;
@@ -37,7 +38,7 @@ public sealed class BackupReader
     public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(_head.TakenAt);
 
     /// <summary>Sentences about what the backup lacks; known once it has been read to its end.</summary>
-    public IReadOnlyList<BackupRemark> Remarks => BackupRemarks.Of(End);
+    public IReadOnlyList<BackupRemark> Remarks => [.. BackupRemarks.Of(End), .. _found];
 
     /// <summary>The last part; empty until it has been read.</summary>
     internal Generation End { get; private set; } = new();
@@ -81,6 +82,11 @@ public sealed class BackupReader
                 return (part, _order.Take(body, _ahead is (BackupPart.State, var next) ? ChannelState.Parser.ParseFrom(next).LastSequence : ulong.MaxValue));
             case BackupPart.State when _order is not null:
                 var state = _order.Compare(body);
+                if (_order.CountEmpty(state) is > 0 and var lacking)
+                {
+                    _found.Add(BackupRemarks.Lacking(state.Name, lacking));
+                }
+
                 (_order, _channels, _messages) = (null, _channels + 1, _messages + state.MessageCount);
                 return (part, body);
             case BackupPart.End when _order is null:

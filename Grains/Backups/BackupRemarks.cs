@@ -30,6 +30,10 @@ internal static class BackupRemarks
         IsFault = true,
     };
 
+    /// <summary>Found by reading a backup. Earlier versions made such backups, so it is no reason to refuse a restore.</summary>
+    public static BackupRemark Lacking(string channel, ulong count) =>
+        new($"The {new ChannelName(channel).Described} lacks {count} of its messages, which were removed or overwritten while it was saved.", IsFault: true);
+
     public static BackupRemark[] Of(Generation backup) => [.. backup.Remarks.Select(static remark => new BackupRemark(remark.Text, remark.IsFault))];
 
     private static string NameOf(SavedChannel channel) => new ChannelName(channel.Name).Described;

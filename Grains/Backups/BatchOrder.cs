@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Google.Protobuf;
@@ -17,9 +18,16 @@ namespace Bayou.Grains.Backups;
 internal sealed class BatchOrder(string channel)
 {
     private readonly List<SequenceRange> _runs = [];
+    private readonly List<SequenceRange> _empty = [];
+
+    /// <summary>A channel of NATS Streaming that was imported counts its placeholders as messages, so only those of streams show a loss.</summary>
+    private readonly bool _isStream = StreamChannels.IsStream(channel);
 
     /// <summary>The sequences that have come so far, in ascending order.</summary>
     public IReadOnlyList<SequenceRange> Runs => _runs;
+
+    /// <summary>Those of the <see cref="Runs"/> that came without a message: in a gap, or as a placeholder.</summary>
+    public IReadOnlyList<SequenceRange> EmptyRuns => _empty;
 
     /// <summary>The sequence after the last one that has come.</summary>
     public ulong Next => _runs.Count == 0 ? 1 : _runs[^1].Last + 1;
@@ -76,6 +84,7 @@ internal sealed class BatchOrder(string channel)
                 }
             }
 
+            NoteEmpty(batch, wanted);
             Note(wanted);
             offset += batch.Bytes.Length;
         }
@@ -84,9 +93,14 @@ internal sealed class BatchOrder(string channel)
     }
 
     /// <summary>Notes batches that are known to be sound, by their sequences and their digest.</summary>
-    public void Note(IEnumerable<SequenceRange> runs, ulong digest)
+    public void Note(IEnumerable<SequenceRange> runs, ulong digest, IEnumerable<SequenceRange>? emptyRuns = null)
     {
         Digest += digest;
+        foreach (var run in emptyRuns ?? [])
+        {
+            Add(_empty, new SequenceRange(Math.Max(run.First, Next), run.Last));
+        }
+
         foreach (var run in runs)
         {
             Note(run);
@@ -106,6 +120,12 @@ internal sealed class BatchOrder(string channel)
         return missing + state.CountMessages(next, state.LastSequence);
     }
 
+    /// <summary>How many of the messages that a state counts have come empty, since they were removed between the reading of the state and their own.</summary>
+    public ulong CountEmpty(ChannelStateMachine state) => _empty.Aggregate(0UL, (count, run) => count + state.CountMessages(run.First, run.Last));
+
+    /// <summary>Makes <see cref="CountEmpty"/> count only what comes from now on.</summary>
+    public void ForgetEmpty() => _empty.Clear();
+
     /// <summary>The state as a backup has it: followed by the digest.</summary>
     public byte[] Seal(ReadOnlySpan<byte> state) => [.. state, .. new SavedDigest { Digest = Digest }.ToByteArray()];
 
@@ -124,20 +144,40 @@ internal sealed class BatchOrder(string channel)
             : state;
     }
 
-    private void Note(SequenceRange run)
+    private static void Add(List<SequenceRange> runs, SequenceRange run)
     {
-        if (run.First > run.Last || run.Last < Next)
+        var next = runs.Count == 0 ? 1 : runs[^1].Last + 1;
+        if (run.First > run.Last || run.Last < next)
         {
             return;
         }
 
-        if (_runs.Count > 0 && run.First <= Next)
+        if (runs.Count > 0 && run.First <= next)
         {
-            _runs[^1] = new SequenceRange(_runs[^1].First, run.Last);
+            runs[^1] = new SequenceRange(runs[^1].First, run.Last);
         }
         else
         {
-            _runs.Add(run);
+            runs.Add(run);
+        }
+    }
+
+    private void Note(SequenceRange run) => Add(_runs, run);
+
+    private void NoteEmpty(in RecordBatch batch, SequenceRange wanted)
+    {
+        if (batch.IsGap)
+        {
+            Add(_empty, wanted);
+            return;
+        }
+
+        foreach (var record in batch)
+        {
+            if (_isStream && record.IsSkipped && record.Sequence >= wanted.First && record.Sequence <= wanted.Last)
+            {
+                Add(_empty, new SequenceRange(record.Sequence, record.Sequence));
+            }
         }
     }
 

@@ -61,8 +61,10 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel)
         }
 
         await ReadToAsync(State.LastSequence, write);
-        while (_order.CountMissing(State) > 0)
+        while (_order.CountMissing(State) > 0 || _order.CountEmpty(State) > 0)
         {
+            // The next state knows of every removal that was met so far, so these are no reason for another round.
+            _order.ForgetEmpty();
             var before = _captured;
             _pin = null;
             if (!await CaptureAsync())
@@ -72,7 +74,7 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel)
                 return _order.Seal(State.Save());
             }
 
-            if (_captured.Span.SequenceEqual(before.Span))
+            if (_captured.Span.SequenceEqual(before.Span) && _order.CountMissing(State) > 0)
             {
                 throw new ChannelNotReadException($"its server counts {_order.CountMissing(State)} messages that it cannot read");
             }

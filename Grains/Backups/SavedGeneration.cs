@@ -11,6 +11,7 @@ namespace Bayou.Grains.Backups;
 public sealed class SavedGeneration
 {
     private readonly PieceReader _read;
+    private readonly List<BackupRemark> _found = [];
 
     internal SavedGeneration(PieceReader read, string name, Generation content) => (_read, Name, Content) = (read, name, content);
 
@@ -27,8 +28,8 @@ public sealed class SavedGeneration
     /// <summary>Bytes of all its pieces, also of those that it shares.</summary>
     public long Bytes => Content.Channels.SelectMany(BackupRepository.PiecesOf).Sum(static piece => piece.Bytes);
 
-    /// <summary>Sentences about what it lacks.</summary>
-    public IReadOnlyList<BackupRemark> Remarks => BackupRemarks.Of(Content);
+    /// <summary>Sentences about what it lacks. <see cref="VerifyAsync"/> adds those that only its messages show.</summary>
+    public IReadOnlyList<BackupRemark> Remarks => [.. BackupRemarks.Of(Content), .. _found];
 
     internal Generation Content { get; }
 
@@ -73,6 +74,7 @@ public sealed class SavedGeneration
         }
 
         var faults = new List<string>();
+        _found.Clear();
         foreach (var channel in Content.Channels)
         {
             var (order, before) = (new BatchOrder(channel.Name), faults.Count);
@@ -81,15 +83,15 @@ public sealed class SavedGeneration
                 var path = BackupRepository.PathOf(piece);
                 var result = results[path] = results.GetValueOrDefault(path) ?? await CheckAsync(channel, piece);
                 faults.AddRange(result.Fault is null ? [] : [result.Fault]);
-                order.Note(result.Runs, result.Digest);
+                order.Note(result.Runs, result.Digest, result.EmptyRuns);
             }
 
             try
             {
                 var state = await ReadStateAsync(channel);
-                if (faults.Count == before)
+                if (faults.Count == before && order.CountEmpty(order.Compare(state.Span)) is > 0 and var lacking)
                 {
-                    order.Compare(state.Span);
+                    _found.Add(BackupRemarks.Lacking(channel.Name, lacking));
                 }
             }
             catch (IOException exception) when (exception is not BackupNotReadException)
@@ -142,17 +144,18 @@ public sealed class SavedGeneration
         {
             var order = new BatchOrder(channel.Name);
             order.Take(await _read(channel, piece));
-            return new CheckedPiece(order.Runs, order.Digest, Fault: null);
+            return new CheckedPiece(order.Runs, order.EmptyRuns, order.Digest, Fault: null);
         }
         catch (IOException exception) when (exception is not BackupNotReadException)
         {
-            return new CheckedPiece([], Digest: 0, exception.Message);
+            return new CheckedPiece([], [], Digest: 0, exception.Message);
         }
     }
 }
 
 /// <summary>The result of reading a piece of messages.</summary>
 /// <param name="Runs">Its sequences.</param>
+/// <param name="EmptyRuns">Those of them that have no message.</param>
 /// <param name="Digest">Its share of the channel's digest.</param>
 /// <param name="Fault">Why it cannot be used; null if it is sound.</param>
-public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, ulong Digest, string? Fault);
+public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, IReadOnlyList<SequenceRange> EmptyRuns, ulong Digest, string? Fault);

@@ -136,6 +136,34 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(Fault, Assert.Throws<IOException>(() => Restore()).Message);
     }
 
+    /// <summary>Earlier versions read the state first, and met the place of a key that was overwritten and compacted away meanwhile.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task BackupWithAnEmptyPlaceForAMessage_IsIncomplete_AndRestored(bool isGap)
+    {
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.AddSkipped();
+        var empty = isGap ? RecordBatchBuilder.BuildGap(1) : builder.Build(producerId: 0, batchNumber: 0);
+        RecordBatchStamp.Apply(empty, 2, 2000, term: 1, accountedBytes: 0);
+        var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s"], Replicas = 1 };
+        Write(BackupPart.Head, new BackupHead { Id = "sample", Level = 2 }.ToByteArray());
+        Write(BackupPart.Stream, new BackedUpChannel(stream.Channel, new(new GroupId(9), [], [], Wanted: 1) { Stream = stream }).Creation!.ToByteArray());
+        Write(BackupPart.Messages, [.. StoreFixture.Batch(1).Bytes.Span, .. empty.Span, .. StoreFixture.Batch(3).Bytes.Span]);
+        Write(BackupPart.State, new ChannelState { Name = stream.Channel, FirstSequence = 1, LastSequence = 3, NextNumber = 1 }.ToByteArray());
+        Write(BackupPart.End, []);
+        var reader = new BackupReader(new MemoryStream(_file.ToArray()));
+        reader.ReadToEnd();
+        var remark = Assert.Single(reader.Remarks);
+        Assert.True(remark.IsFault);
+        Assert.Contains("lacks 1 of its messages", remark.Text, StringComparison.Ordinal);
+
+        var saved = BackupFile.Open(new MemoryStream(_file.ToArray()), "file");
+        Assert.Empty(await saved.VerifyAsync([]));
+        Assert.Equal([remark], saved.Remarks);
+        Assert.Equal(1, Restore().Channels);
+    }
+
     /// <summary>A setting that is added and does not come back is noticed here: none has its default.</summary>
     [Fact]
     public void Stream_ComesBackWithEverySettingOfItAndOfItsConsumers()
