@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -52,6 +53,12 @@ public sealed class RestoreTests
         }
 
         await (await restored.GetAsync()).WaitForLogAsync("was ahead of the restored messages");
+
+        // The position is stored, or a backup of now would have the old one, which the log has passed.
+        var stored = await again.AskJetStreamAsync("STREAM.MSG.GET.$MQTT_sessions", $$"""{"last_by_subj":"session.{{KeyOf(device.Id)}}"}""");
+        Assert.DoesNotContain(
+            "\"position\"", Encoding.UTF8.GetString(stored.GetProperty("message").GetProperty("data").GetBytesFromBase64()),
+            StringComparison.Ordinal);
         using var resumed = await ConnectAsync(restored.Port, device);
         for (var i = 1; i < 5; i++)
         {
@@ -60,6 +67,8 @@ public sealed class RestoreTests
 
         await Eventually.HoldsAsync(async () => await CountAsync(again) == 9);
     }
+
+    private static string KeyOf(string clientId) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
 
     private static bool Names(byte[] section, string channel) => section.AsSpan().IndexOf(Encoding.UTF8.GetBytes(channel)) >= 0;
 

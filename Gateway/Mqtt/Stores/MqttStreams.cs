@@ -20,19 +20,29 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
     private static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
-    /// <summary>The streams, if this server knows them all.</summary>
+    /// <summary>The streams, if this server knows them all and none is still being restored.</summary>
     public static MqttStreams? Find(JetStreamApi api) =>
         api.Streams.Account is var account && account.FindInCatalog(LogName) is { } log && account.FindInCatalog(SessionsName) is { } sessions
         && account.FindInCatalog(RetainedName) is { } retained
+        && log.Allows(StreamUse.Read) && sessions.Allows(StreamUse.Read) && retained.Allows(StreamUse.Read)
             ? new(sessions, log, retained)
             : null;
 
     /// <summary>Creates those that are missing, by the rules and within the limits of any stream.</summary>
     /// <param name="api">The JetStream of the account.</param>
     /// <param name="replicas">0 for the usual number.</param>
-    /// <exception cref="MqttException">The account cannot have one of them.</exception>
+    /// <exception cref="MqttException">The account cannot have one of them, or one is still being restored.</exception>
     public static async Task<MqttStreams> CreateAsync(JetStreamApi api, int replicas)
     {
+        // Checked before any is created: an empty stream would stand in the way of the rest of the restore.
+        foreach (var name in (string[])[SessionsName, LogName, RetainedName])
+        {
+            if (await api.Streams.FindAsync(name) is { } stream && !stream.Allows(StreamUse.Read))
+            {
+                throw new MqttException(ReasonCode.ServerUnavailable, $"the stream {name} is {stream.Phase.Describe()}");
+            }
+        }
+
         replicas = replicas > 0 ? replicas : Math.Min(UsualReplicas, api.Streams.Account.ServerCount);
         var window = api.Streams.Limits.DuplicateWindow is { Ticks: > 0 } limit && limit < DuplicateWindow ? limit : DuplicateWindow;
         var streams = await Task.WhenAll(

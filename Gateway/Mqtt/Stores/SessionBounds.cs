@@ -11,6 +11,12 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// <param name="Retained">The same for the retained messages.</param>
 internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Retained)
 {
+    /// <summary>The time of the oldest message beyond <see cref="Log"/>, in Unix nanoseconds; null if there is none.</summary>
+    public long? LogPassedAt { get; init; }
+
+    /// <summary>The same for <see cref="Retained"/>.</summary>
+    public long? RetainedPassedAt { get; init; }
+
     /// <summary>The bounds of the records that came from a backup, and of all that exist by now.</summary>
     public static async Task<SessionBounds[]> ReadAsync(MqttStream sessions, MqttStream log, MqttStream retained)
     {
@@ -19,10 +25,27 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
         var ends = await Task.WhenAll(log.InspectAsync(new StreamQuestion()), retained.InspectAsync(new StreamQuestion()));
         return
         [
-            new(records.RestoredTo ?? 0, ends[0].RestoredTo ?? ulong.MaxValue, ends[1].RestoredTo ?? ulong.MaxValue),
+            new(records.RestoredTo ?? 0, ends[0].RestoredTo ?? ulong.MaxValue, ends[1].RestoredTo ?? ulong.MaxValue)
+            {
+                LogPassedAt = await FindPassedAtAsync(log, ends[0]),
+                RetainedPassedAt = await FindPassedAtAsync(retained, ends[1]),
+            },
             new(records.LastSequence, ends[0].LastSequence, ends[1].LastSequence),
         ];
+
+        static async Task<long?> FindPassedAtAsync(MqttStream stream, StreamStats end) =>
+            end.RestoredTo is { } last && await stream.ScanAsync([], last, count: 1) is { Messages: [var next, ..] } ? next.Timestamp : null;
     }
+
+    /// <summary>
+    /// The bounds for a record of a given time. If the sessions alone were restored later, a record may be newer than the restore of another stream, and
+    /// rightly know its new messages.
+    /// </summary>
+    public SessionBounds At(long written) => this with
+    {
+        Log = LogPassedAt <= written ? ulong.MaxValue : Log,
+        Retained = RetainedPassedAt <= written ? ulong.MaxValue : Retained,
+    };
 
     /// <summary>Whether a record points beyond these bounds.</summary>
     public bool AreExceededBy(SessionRecord record)

@@ -37,7 +37,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
 
     public async Task<StoredSession> ReadAsync(string key) =>
         await stream.ReadAsync(new MessageQuery(Subject: Prefix + key)) is { } message
-            ? await CheckAsync(Decode(message), isAloud: false)
+            ? (await CheckAsync(message)).Session
             : new StoredSession(key, 0, null);
 
     public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
@@ -50,17 +50,18 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return (sessions, page.FoundSubjectCount > sessions.Length);
     }
 
-    /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions.</summary>
+    /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions. Stores those that it puts back.</summary>
     public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
     {
         var page = await stream.ScanAsync([], after, PageLength);
-        var changes = new List<StoredSession>();
+        var changes = new List<(StoredSession Session, bool IsPutBack)>();
         foreach (var message in page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal)))
         {
-            changes.Add(await CheckAsync(Decode(message), isAloud: true));
+            changes.Add(await CheckAsync(message));
         }
 
-        return ([.. changes], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
+        await Task.WhenAll(changes.Where(static change => change.IsPutBack).Select(change => SavePutBackAsync(change.Session)));
+        return ([.. changes.Select(static change => change.Session)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
     }
 
     /// <summary>Replaces one version of a session, and returns the new one; null if that version is not the current one.</summary>
@@ -78,27 +79,33 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     private static StoredSession Decode(StoredMessage message) =>
         new(message.Subject[Prefix.Length..], message.Sequence, JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord));
 
-    /// <summary>Puts a session back that points beyond what a restore has left. Its next write makes that last.</summary>
-    private async ValueTask<StoredSession> CheckAsync(StoredSession session, bool isAloud)
+    /// <summary>Decodes a session, and puts it back if it points beyond what a restore has left.</summary>
+    private async ValueTask<(StoredSession Session, bool IsPutBack)> CheckAsync(StoredMessage message)
     {
+        var (session, isPutBack) = (Decode(message), false);
         if (session.Record is not { } record || record.Log != log.Settings.Created || !default(SessionBounds).AreExceededBy(record))
         {
-            return session;
+            return (session, false);
         }
 
-        foreach (var bounds in _bounds ??= await SessionBounds.ReadAsync(stream, log, retained))
+        foreach (var known in _bounds ??= await SessionBounds.ReadAsync(stream, log, retained))
         {
+            var bounds = known.At(message.Timestamp);
             if (session.Version <= bounds.Version && bounds.AreExceededBy(record))
             {
-                record = bounds.PutBack(record);
-                if (isAloud)
-                {
-                    LogPutBack(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), log.Settings.Name, record.Position);
-                }
+                (record, isPutBack) = (bounds.PutBack(record), true);
             }
         }
 
-        return session with { Record = record };
+        return (session with { Record = record }, isPutBack);
+    }
+
+    /// <summary>Stores a session that was put back, unless it has changed. In a later backup, whose log has grown, the old position would look valid.</summary>
+    private async Task SavePutBackAsync(StoredSession session)
+    {
+        var record = session.Record!;
+        await TryWriteAsync(session.Key, session.Version, record);
+        LogPutBack(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), log.Settings.Name, record.Position);
     }
 
     [LoggerMessage(3430, LogLevel.Warning, "MQTT session {Client} was ahead of the restored messages, and goes on in {Stream} after sequence {Sequence}")]
