@@ -41,7 +41,7 @@ public sealed class LoadComparison
                 $"it holds {held.Messages} messages up to {held.LastSequence}, and its backup has {_givenCount} up to {end.LastSequence}");
         }
 
-        if (end.Messages is { } claimed && claimed != _givenCount)
+        if (end.Messages is { } claimed && claimed > _givenCount)
         {
             Note($"The backup has {_givenCount} messages, although the stream had {claimed}.");
         }
@@ -78,7 +78,7 @@ public sealed class LoadComparison
             throw new InvalidDataException($"its {growth}, so it would drop the oldest. Restore it with a max_bytes of {held.Bytes} or more");
         }
 
-        Note($"Its {growth}, so its max_bytes is raised from {stream.MaxBytes} to {held.Bytes}.");
+        Note($"Its {growth}, so its max_bytes is raised from {stream.MaxBytes} to {held.Bytes}, whatever the limits of its account.");
         var config = JsonNode.Parse(stream.Config)!;
         config["max_bytes"] = held.Bytes;
         return stream with { MaxBytes = (long)held.Bytes, Config = Encoding.UTF8.GetBytes(config.ToJsonString()) };

@@ -8,7 +8,7 @@ namespace Bayou.Grains.Shared.Loading;
 /// <param name="LastTimestamp">The time of that message, in Unix nanoseconds.</param>
 public sealed record LoadEnd(ulong LastSequence, long LastTimestamp)
 {
-    /// <summary>The number of messages that the backup claims to have; null if it does not know it exactly.</summary>
+    /// <summary>The number of messages that the backup claims to have; fewer are noted, and not refused. Null if it names none.</summary>
     public long? Messages { get; init; }
 
     /// <summary>The stream's positions in the streams that it copies.</summary>

@@ -344,7 +344,7 @@ internal sealed class ConsumerRequests(
             return (known.Config, known.Channel);
         }
 
-        var found = await streams.FindAsync(stream);
+        var found = await streams.FindAsync(stream) is { } settings && settings.Allows(StreamUse.Read) ? settings : null;
         ConsumerStats[]? consumers;
         try
         {

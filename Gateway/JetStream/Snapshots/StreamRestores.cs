@@ -310,6 +310,7 @@ internal sealed partial class StreamRestores(
 
         return new LoadEnd(last, UnixTime.ToNanoseconds(restore.State.LastTime))
         {
+            Messages = long.CreateSaturating(restore.State.Messages),
             Sources = backup.Memory?.Sources ?? [],
             Consumers = backup.Consumers.Select(saved => Resume(saved.Key, saved.Value)),
             Durables = backup.Channel?.Durables ?? [],

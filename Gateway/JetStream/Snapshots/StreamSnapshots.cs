@@ -83,6 +83,11 @@ internal sealed class StreamSnapshots(
             return (new(), null, ApiErrors.StreamNotFound);
         }
 
+        if (!stream.Allows(StreamUse.Read))
+        {
+            return (new(), null, ApiErrors.StreamNotOpen(stream.Phase));
+        }
+
         var request = ApiJson.Read<SnapshotRequest>(body.Span);
         return !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
             ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)

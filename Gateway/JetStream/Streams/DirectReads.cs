@@ -32,7 +32,9 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
 
         try
         {
-            return await account.FindAsync(name) is { } origin && SettingsCodec.ConfigOf(origin).AllowDirect ? [origin, .. mirrors] : mirrors;
+            return await account.FindAsync(name) is { } origin && origin.Allows(StreamUse.Read) && SettingsCodec.ConfigOf(origin).AllowDirect
+                ? [origin, .. mirrors]
+                : mirrors;
         }
         catch (Exception exception) when (mirrors.Length > 0 && exception.IsFailedCall())
         {

@@ -60,6 +60,7 @@ internal sealed partial class StreamRequests(
         ApiOperation.StreamDelete => DeleteAsync(stream),
         ApiOperation.StreamUpdate or ApiOperation.StreamPurge or ApiOperation.StreamMsgDelete when !stream.Allows(StreamUse.Change) =>
             Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
+        ApiOperation.StreamMsgGet when !stream.Allows(StreamUse.Read) => Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
         ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => UnlessAbsentAsync(stream, () => AskLeaderAsync(operation, stream, body)),
     };
@@ -120,6 +121,12 @@ internal sealed partial class StreamRequests(
         var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
+            if (existing.IsCapturing)
+            {
+                // Another client may have created it a moment ago, and this one publishes as soon as it has its answer.
+                await account.ReachAsync(name, existing.Version, CatalogTimeout);
+            }
+
             return !existing.Allows(StreamUse.Find) ? ApiErrors.StreamNameExist
                 : !existing.Allows(StreamUse.Change) ? ApiErrors.StreamNotOpen(existing.Phase)
                 : StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))

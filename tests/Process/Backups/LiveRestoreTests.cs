@@ -48,7 +48,11 @@ public sealed class LiveRestoreTests
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []));
         Assert.Contains($"max_bytes of {needed} or more", refusal.Message, StringComparison.Ordinal);
         snapshots[0].Request["config"]!["max_bytes"] = needed;
+
+        // A snapshot that nats-server takes under load can have fewer messages than its state counts.
+        snapshots[0].Request["state"]!["messages"] = Count + 1;
         await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
+        await keyed.WaitForLogAsync($"The backup has {Count} messages, although the stream had {Count + 1}.");
         Assert.Equal(Count, (await DescribeAsync(nats)).GetProperty("state").GetProperty("messages").GetInt32());
     }
 

@@ -24,6 +24,7 @@ using Bayou.TestKit;
 using Bayou.Unit.Gateway.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Channels;
@@ -35,7 +36,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
 {
     private readonly ServiceProvider _services;
 
-    public InProcessGateway()
+    /// <param name="cluster">Answers the API's calls in place of <see cref="Streams"/>.</param>
+    public InProcessGateway(IGrainFactory? cluster = null)
     {
         var services = new ServiceCollection();
         services.AddLogging();
@@ -46,11 +48,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         var router = _services.GetRequiredService<SubjectRouter>();
         var channels = ChannelPublisherTests.ClientOf(Channel);
         var replies = new InternalPublishers(router);
-        router.Subscribe("s"u8, new StreamPublisher(
-            new StreamSettings { Name = "S", Channel = "*S" }, domain: null,
-            acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
-            level => level <= KnownLevel, Backlog, replies, new BatchQuota(new BatchLimits(), TimeProvider.System),
-            new Advisories(replies, "$G", domain: null, TimeProvider.System)));
+        router.Subscribe("s"u8, Listen(new StreamSettings { Name = "S", Channel = "*S" }));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
         var sessions = new SessionCache(DispatchProxy.Create<IGrainFactory, ChannelPublisherTests.NoGrains>(), static () => true, TimeProvider.System);
@@ -63,17 +61,30 @@ internal sealed class InProcessGateway : IAsyncDisposable
         var grains = DispatchProxy.Create<IGrainFactory, SlowStreams>();
         Streams = (SlowStreams)grains;
         var accounts = _services.GetRequiredService<AccountTable>();
-        var catalog = new StreamCatalog(
-            accounts, grains, static _ => throw new NotSupportedException(), InterestScope.OwnClients, new ClientGate(default, TimeProvider.System),
-            TimeProvider.System, NullLogger.Instance);
-        new JetStreamApi(
-            accounts.Global, catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), grains, channels,
+        Catalog = new StreamCatalog(
+            accounts, cluster ?? grains, Listen, InterestScope.OwnClients, new ClientGate(default, TimeProvider.System), new FakeTimeProvider(),
+            NullLogger.Instance);
+        Api = new JetStreamApi(
+            accounts.Global, Catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), cluster ?? grains, channels,
             new StoredMessages(RecordEncryption.None), new ApiCounts(), _services.GetRequiredService<CurrentSettings>(), TimeProvider.System,
             NullLogger.Instance)
         {
             RequestTimeout = new StreamingOptions().RequestTimeout,
-        }.Offer(service, InterestScope.OwnClients);
+        };
+        Api.Offer(service, InterestScope.OwnClients);
+
+        StreamPublisher Listen(StreamSettings stream) => new(
+            stream, domain: null,
+            acks => new ChannelPublisher(
+                new ChannelName(stream.Channel), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
+            level => level <= KnownLevel, Backlog, replies, new BatchQuota(new BatchLimits(), TimeProvider.System),
+            new Advisories(replies, "$G", domain: null, TimeProvider.System));
     }
+
+    public JetStreamApi Api { get; }
+
+    /// <summary>Empty until a test has it follow the cluster. Its clock stands still.</summary>
+    public StreamCatalog Catalog { get; }
 
     public SlowChannel Channel { get; } = new();
 
