@@ -168,7 +168,7 @@ public sealed class BackupTests : IDisposable
     [Fact]
     public void Stream_ComesBackWithEverySettingOfItAndOfItsConsumers()
     {
-        var stream = SampleSettings.Of<StreamSettings>() with { Name = "EAST/ORDERS", Channel = "EAST/*ORDERS", Replicas = 3, Move = null };
+        var stream = SampleSettings.Of<StreamSettings>() with { Name = "EAST/ORDERS", Channel = "EAST/*ORDERS", Replicas = 3, Move = null, Group = 0 };
         var consumer = SampleSettings.Of<ConsumerSettings>() with { IsVolatile = false };
         var state = new ChannelState
         {
