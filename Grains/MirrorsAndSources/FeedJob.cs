@@ -34,12 +34,12 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
     public override IDisposable Begin(Action end)
     {
         // The supervisor begins the jobs of a stream one by one, so only the first of them makes the array.
-        if (OriginsOf(stream).Length is var count && Channel.Feeds.Length != count)
+        _figures = Channel.Feeds;
+        if (OriginsOf(stream).Length is var count && _figures.Length != count)
         {
-            Channel.Feeds = [.. Enumerable.Repeat(new SourceStats(), count)];
+            Channel.Feeds = _figures = [.. Enumerable.Repeat(new SourceStats(), count)];
         }
 
-        _figures = Channel.Feeds;
         _figures[place] = new SourceStats();
         return base.Begin(end);
     }
@@ -114,6 +114,11 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
             if (news.Trouble is { } reason)
             {
                 status.StandQuietly(reason);
+            }
+            else if (_open?.Reader.HasUnstored == true)
+            {
+                // To read again what could not be stored is no progress.
+                news = news with { Trouble = _figures[place].Trouble };
             }
             else
             {

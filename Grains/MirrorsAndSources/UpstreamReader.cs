@@ -26,10 +26,13 @@ internal sealed class UpstreamReader(
     /// <summary>Reads the origin if it is in another account or domain.</summary>
     public IExternalReader? External { get; init; }
 
+    /// <summary>Whether messages were read, and the feed has not yet said with <see cref="ShowObstacle"/> what became of them.</summary>
+    public bool HasUnstored { get; private set; }
+
     /// <summary>Shows why the copying stream does not take the next message, or with null that it does.</summary>
     public void ShowObstacle(string? obstacle)
     {
-        _obstacle = obstacle;
+        (_obstacle, HasUnstored) = (obstacle, false);
         Show(_stats);
     }
 
@@ -41,6 +44,27 @@ internal sealed class UpstreamReader(
     /// <param name="end">Ends the wait for the origin.</param>
     /// <exception cref="InvalidOperationException">There is no such stream, or no consumer that suits.</exception>
     public async Task<StreamExcerpt> ReadAsync(ulong after, long since, CopyReport report, bool isResumed, CancellationToken end)
+    {
+        var excerpt = await FetchAsync(after, since, report, isResumed, end);
+        HasUnstored = excerpt.Messages.Length > 0;
+        return excerpt;
+    }
+
+    /// <summary>A message under the subject that the origin's transforms give it.</summary>
+    public StoredMessage Transform(StoredMessage message)
+    {
+        foreach (var transform in _transforms)
+        {
+            if (transform.TryApply(message.EncodeSubject(), out var transformed))
+            {
+                return message.WithSubject(transformed);
+            }
+        }
+
+        return message;
+    }
+
+    private async Task<StreamExcerpt> FetchAsync(ulong after, long since, CopyReport report, bool isResumed, CancellationToken end)
     {
         if (External is { } external)
         {
@@ -71,20 +95,6 @@ internal sealed class UpstreamReader(
                 : origin.Consumer.Length > 0 ? await ReadByConsumerAsync(grains.GetStream(_channel), after, report, isResumed)
                 : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)) { Report = report });
         }
-    }
-
-    /// <summary>A message under the subject that the origin's transforms give it.</summary>
-    public StoredMessage Transform(StoredMessage message)
-    {
-        foreach (var transform in _transforms)
-        {
-            if (transform.TryApply(message.EncodeSubject(), out var transformed))
-            {
-                return message.WithSubject(transformed);
-            }
-        }
-
-        return message;
     }
 
     /// <summary>Reads what a prepared consumer selects, and moves that consumer up to the position. Only the report acknowledges messages.</summary>

@@ -92,12 +92,11 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
     {
         var (job, end, pauses) = (running.Job, running.Source.Token, new Backoff(FirstPause, LongestPause, jitter));
         var status = new JobStatus(job, standing, time, pauses);
-        using (job.Begin(running.End))
+        using (await BeginAsync(running, status, pauses))
         {
             while (!end.IsCancellationRequested && await TryAsync(job, status, pauses, end) is { } pause)
             {
-                // Unlike a plain await, this does not throw when the job is ended during its pause.
-                await Task.WhenAny(job.PauseAsync(pause, time, end));
+                await PauseAsync(job, status, pause, end);
             }
         }
 
@@ -113,6 +112,45 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
         status.Withdraw();
         running.HasClosed = true;
         Wake();
+    }
+
+    /// <summary>Tries to begin a job until that works or the job is ended.</summary>
+    private async Task<IDisposable?> BeginAsync(Running running, JobStatus status, Backoff pauses)
+    {
+        while (!running.IsEnded)
+        {
+            try
+            {
+                return running.Job.Begin(running.End);
+            }
+            catch (Exception exception)
+            {
+                status.Fail(exception);
+            }
+
+            // Unlike a plain await, this does not throw when the job is ended meanwhile.
+            await Task.WhenAny(Task.Delay(pauses.Next(), time, running.Source.Token));
+        }
+
+        return null;
+    }
+
+    /// <summary>Lets a job pause in its own way. If that fails, it gets the usual pause, or it would spin.</summary>
+    private async Task PauseAsync(Job job, JobStatus status, TimeSpan usual, CancellationToken end)
+    {
+        try
+        {
+            await job.PauseAsync(usual, time, end);
+        }
+        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        {
+            // The job was ended during its pause.
+        }
+        catch (Exception exception)
+        {
+            status.Fail(exception);
+            await Task.WhenAny(Task.Delay(usual, time, end));
+        }
     }
 
     /// <summary>Makes one try, and returns the pause before the next; null if there is none.</summary>

@@ -158,6 +158,28 @@ public sealed class JobSupervisorTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task BeginThatFails_IsShown_AndRetried()
+    {
+        var job = Start(new TestJob(First, 1) { BeginFailure = new IOException("not yet") });
+        Assert.Equal("not yet", _standing.FindReason(First));
+
+        job.BeginFailure = null;
+        await UntilAsync(() => job.HasBegun);
+        await job.TryAsync(static _ => false);
+        Assert.Empty(_standing.List());
+    }
+
+    [Fact]
+    public async Task PauseThatFails_IsShown_AndTheJobGoesOn()
+    {
+        var job = Start(new TestJob(First, 1) { PauseFailure = new IOException("no pause") });
+        job.Tries.Writer.TryWrite(static _ => false);
+        job.Tries.Writer.TryWrite(static _ => true);
+        await UntilAsync(() => job.Closing.Task.IsCompleted);
+        Assert.Equal(["no pause", "resumed"], job.Log);
+    }
+
+    [Fact]
     public async Task QuietReason_IsShownDuringTheTry_NeverLogged_AndGoesWithItsJob()
     {
         var job = Start(new TestJob(First, 1));
@@ -249,6 +271,10 @@ public sealed class JobSupervisorTests : IAsyncDisposable
         /// <summary>Lets the job finish closing; null to do so at once.</summary>
         public TaskCompletionSource? Closed { get; init; }
 
+        public Exception? BeginFailure { get; set; }
+
+        public Exception? PauseFailure { get; init; }
+
         public bool HasBegun => Begun.Task.IsCompleted;
 
         public Action? End { get; private set; }
@@ -266,7 +292,7 @@ public sealed class JobSupervisorTests : IAsyncDisposable
 
         public override IDisposable? Begin(Action end)
         {
-            End = end;
+            End = BeginFailure is null ? end : throw BeginFailure;
             Begun.SetResult();
             return null;
         }
@@ -277,7 +303,8 @@ public sealed class JobSupervisorTests : IAsyncDisposable
             return (await Tries.Reader.ReadAsync(end))(status);
         }
 
-        public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => _pauses.Writer.WriteAsync(usual, end).AsTask();
+        public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) =>
+            PauseFailure is null ? _pauses.Writer.WriteAsync(usual, end).AsTask() : throw PauseFailure;
 
         public override Task CloseAsync()
         {
