@@ -25,8 +25,11 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     private readonly TailRing _tail = new();
     private readonly Queue<CompactionOrder> _orders = new();
 
-    /// <summary>While there are pins, trims keep their rows and compactions wait.</summary>
-    private int _pinCount;
+    /// <summary>A pin holds up only the trims and compactions that came after it, so that pins which overlap do not stop them for ever.</summary>
+    private readonly List<PinnedRows> _pins = [];
+
+    /// <summary>The generation of the newest compaction that was ordered.</summary>
+    private ulong _newestOrder;
 
     /// <summary>Where the kept rows would begin without pins.</summary>
     private ulong _keptWithoutPins;
@@ -100,8 +103,9 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     {
         lock (_gate)
         {
-            _pinCount++;
-            return new PinnedRows(this, _messages.First, _messages.Kept);
+            var pin = new PinnedRows(this, _messages.First, Math.Max(_messages.Kept, _keptWithoutPins), _newestOrder);
+            _pins.Add(pin);
+            return pin;
         }
     }
 
@@ -143,7 +147,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
                 var first = Math.Max(_messages.First, Math.Min(firstSequence, _messages.Last + 1));
                 kept = Math.Max(_messages.Kept, Math.Min(kept == 0 ? firstSequence : kept, first));
                 _keptWithoutPins = Math.Max(_keptWithoutPins, kept);
-                _messages = _messages with { First = first, Kept = _pinCount > 0 ? _messages.Kept : _keptWithoutPins };
+                _messages = _messages with { First = first, Kept = FindKept() };
                 Evict(first - 1);
             }
         }
@@ -223,7 +227,9 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     {
         lock (_gate)
         {
-            _orders.Enqueue(CompactionOrder.Of(logIndex, first, last, floor, dead, isErasure));
+            var order = CompactionOrder.Of(logIndex, first, last, floor, dead, isErasure);
+            _orders.Enqueue(order);
+            _newestOrder = order.Generation;
             _deadBytes = isErasure ? _deadBytes : 0;
         }
 
@@ -235,7 +241,9 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     {
         lock (_gate)
         {
-            return _pinCount == 0 && _orders.TryPeek(out var order) && order.Generation <= appliedIndex ? order : null;
+            return _orders.TryPeek(out var order) && order.Generation <= appliedIndex && _pins.TrueForAll(pin => pin.NewestOrder >= order.Generation)
+                ? order
+                : null;
         }
     }
 
@@ -321,17 +329,29 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         tails.Remove(bytes);
     }
 
-    private void Unpin()
+    /// <summary>Under the lock: the first row that the channel or a pin needs.</summary>
+    private ulong FindKept()
+    {
+        var kept = _keptWithoutPins;
+        foreach (var pin in _pins)
+        {
+            kept = Math.Min(kept, pin.Kept);
+        }
+
+        return Math.Max(_messages.Kept, kept);
+    }
+
+    private void Unpin(PinnedRows pin)
     {
         bool hasOrders;
         lock (_gate)
         {
-            if (--_pinCount > 0)
+            if (!_pins.Remove(pin))
             {
                 return;
             }
 
-            _messages = _messages with { Kept = Math.Max(_messages.Kept, _keptWithoutPins) };
+            _messages = _messages with { Kept = FindKept() };
             hasOrders = _orders.Count > 0;
         }
 
@@ -342,9 +362,11 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     }
 
     /// <summary>Reads the rows from the sequences on at which the channel began when it was pinned. They do not outlast the channel's deletion.</summary>
-    private sealed class PinnedRows(PostgresChannelLog log, ulong first, ulong kept) : IPinnedMessages
+    private sealed class PinnedRows(PostgresChannelLog log, ulong first, ulong kept, ulong newestOrder) : IPinnedMessages
     {
-        private int _isDisposed;
+        public ulong Kept => kept;
+
+        public ulong NewestOrder => newestOrder;
 
         public bool KeepsSpace => log.HasOrders || log.Messages.First > first;
 
@@ -352,13 +374,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
         public IBatchReader OpenTrimmed(long timestampNanoseconds) => OpenAt(kept);
 
-        public void Dispose()
-        {
-            if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
-            {
-                log.Unpin();
-            }
-        }
+        public void Dispose() => log.Unpin(this);
 
         private PostgresBatchReader OpenAt(ulong sequence)
         {

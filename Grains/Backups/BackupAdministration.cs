@@ -19,11 +19,16 @@ public sealed class BackupAdministration(
     ReplicaHost host, IGrainFactory grains, SiloDirectory silos, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null)
     : IBackupAdministration, IBackupSource
 {
+    private static readonly TimeSpan SearchTime = TimeSpan.FromSeconds(20);
+
+    /// <summary>For commands before 0.5.0, which wait 15 seconds for the answer. They are the ones that take no backup that lacks streams.</summary>
+    private static readonly TimeSpan ShortSearchTime = TimeSpan.FromSeconds(7);
+
     private readonly PinHolders _holders = new(host, grains, silos, options, time);
 
     public async Task WriteAsync(string pattern, bool mayLackStreams, Stream target, CancellationToken cancellation)
     {
-        var listed = await FixAsync(pattern);
+        var listed = await FixAsync(pattern, mayLackStreams ? SearchTime : ShortSearchTime);
         try
         {
             if (!mayLackStreams && listed.Channels.FirstOrDefault(static channel => channel.Absence.Length > 0) is { } absent)
@@ -59,7 +64,7 @@ public sealed class BackupAdministration(
 
     public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => (await FindAsync(pattern)).ToByteArray();
 
-    public async Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => (await FixAsync(pattern)).ToByteArray();
+    public async Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => (await FixAsync(pattern, SearchTime)).ToByteArray();
 
     public async Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group, string? pin = null)
     {
@@ -110,7 +115,8 @@ public sealed class BackupAdministration(
         }
     }
 
-    private Task<Generation> FixAsync(string pattern) => new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern)).FixAsync();
+    private Task<Generation> FixAsync(string pattern, TimeSpan searchTime) =>
+        new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern), searchTime).FixAsync();
 
     /// <summary>Writes the parts of one channel, and returns what is wrong with it; null for nothing.</summary>
     private async Task<Remark?> WriteAsync(SavedChannel channel, Stream target, CancellationToken cancellation)

@@ -11,7 +11,7 @@ namespace Bayou.Grains.Backups;
 /// <item>Each channel's leader pins it. That takes its time, holds up no client, and covers all that was acknowledged before.</item>
 /// <item>All silos stop their channels, and move the pins up to what they have applied. They go on when all have answered. So there was an instant at which
 /// all stood still, and the pins have the state of that instant.</item>
-/// <item>If a pause ran out, or a channel has got another leader or is new, another round follows.</item>
+/// <item>If a pause ran out, or a channel has got another leader, is new, is back or is deleted, another round follows.</item>
 /// </list>
 /// </summary>
 /// <param name="host">This silo.</param>
@@ -19,15 +19,14 @@ namespace Bayou.Grains.Backups;
 /// <param name="holders">Reaches the silos.</param>
 /// <param name="time">The clock.</param>
 /// <param name="list">Lists the channels to save, as they are now.</param>
-internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHolders holders, TimeProvider time, Func<Task<Generation>> list)
+/// <param name="searchTime">No round begins after this time, so that the answer comes before the command gives up.</param>
+internal sealed class BackupMoment(
+    ReplicaHost host, IGrainFactory grains, PinHolders holders, TimeProvider time, Func<Task<Generation>> list, TimeSpan searchTime)
 {
-    private const int MaxRounds = 12;
-
     /// <summary>Leaders that are asked at a time. An idle channel may have to elect one first.</summary>
     private const int MaxUnderWay = 64;
 
-    /// <summary>No round begins after this time, so that the answer comes before a command gives up.</summary>
-    private static readonly TimeSpan SearchTime = TimeSpan.FromSeconds(7);
+    private static readonly TimeSpan AbsenceCheckInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Longer than a failover takes.</summary>
     private static readonly TimeSpan PinTimeout = TimeSpan.FromSeconds(6);
@@ -36,6 +35,9 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
 
     /// <summary>The result for each group that was to be pinned.</summary>
     private readonly Dictionary<ulong, PinResult> _results = [];
+
+    /// <summary>The start of the wait for channels whose servers are down. All share one wait, since thousands may be down with one server.</summary>
+    private readonly Lazy<long> _absentSince = new(time.GetTimestamp);
 
     /// <summary>Returns the channels with their pins. The caller releases them, by the id of the backup.</summary>
     public async Task<Generation> FixAsync()
@@ -57,24 +59,26 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
             var replicas = isAlone ? null : await PauseAsync(round);
 
             // After the pins, so that the head has every key that their messages can be under.
+            var before = listed;
             listed = await list();
-            due = [.. Finished(listed).Where(channel => !IsSettled(channel.Group, replicas))];
-            if (due.Count == 0 && (isAlone || replicas is not null))
+            var isLast = time.GetElapsedTime(begun) > searchTime;
+            due = [.. Finished(listed).Where(channel => !IsSettled(channel.Group, replicas) || (!isLast && MayBeBack(channel)))];
+            if (due.Count == 0 && (isAlone || (replicas is not null && !IsAnyDeletedSince(replicas, before, listed))))
             {
                 break;
             }
 
-            if (round == MaxRounds || time.GetElapsedTime(begun) > SearchTime)
+            if (isLast)
             {
                 await PinAsync(due, round + 1);
                 listed.Remarks.Add(BackupRemarks.NoMoment);
                 break;
             }
 
-            if (!isAlone && replicas is null)
+            if ((!isAlone && replicas is null) || round > 2)
             {
-                // Publishers get their turn, and two backups that have met do not meet again.
-                await Task.Delay(BackupPins.LongestPause * (2 + (2 * host.Services.Random.NextDouble())), time);
+                // Publishers get their turn, longer as the search goes on, and two backups that have met do not meet again.
+                await Task.Delay(BackupPins.LongestPause * (2 + (2 * host.Services.Random.NextDouble())) * Math.Min(1 + (round / 4), 4), time);
             }
         }
 
@@ -83,6 +87,16 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
     }
 
     private static IEnumerable<SavedChannel> Finished(Generation listed) => listed.Channels.Where(static channel => !channel.IsUnfinished);
+
+    /// <summary>Whether a channel that had messages during the pause is gone from the list. The moment would lack it.</summary>
+    private static bool IsAnyDeletedSince(ILookup<ulong, (string Silo, PausedReplica Replica)> replicas, Generation before, Generation after) =>
+        Finished(before).Select(static channel => channel.Group).Except(Finished(after).Select(static channel => channel.Group))
+            .Any(group => replicas[group].Any(static found => found.Replica.HasMessages));
+
+    private bool IsAbsent(SavedChannel channel) => host.Registry.IsAbsent(new ChannelName(channel.Name));
+
+    /// <summary>Whether a channel could not be pinned, though enough of its servers are up now.</summary>
+    private bool MayBeBack(SavedChannel channel) => _results.GetValueOrDefault(channel.Group).Absence is not null && !IsAbsent(channel);
 
     /// <summary>Whether a group needs no other pin. Without the replicas of a pause, only a silo that is gone shows that it does.</summary>
     private bool IsSettled(ulong group, ILookup<ulong, (string Silo, PausedReplica Replica)>? replicas)
@@ -122,10 +136,14 @@ internal sealed class BackupMoment(ReplicaHost host, IGrainFactory grains, PinHo
 
     private async Task<PinResult> PinAsync(SavedChannel channel, int round)
     {
-        // Thousands of streams may be down with one server, and each call would wait for them in vain.
-        if (host.Registry.IsAbsent(new ChannelName(channel.Name)))
+        while (IsAbsent(channel))
         {
-            return new PinResult(Silo: null, host.DescribeAbsent());
+            if (time.GetElapsedTime(_absentSince.Value) >= searchTime / 2)
+            {
+                return new PinResult(Silo: null, host.DescribeAbsent());
+            }
+
+            await Task.Delay(AbsenceCheckInterval, time);
         }
 
         using var limit = new CancellationTokenSource(PinTimeout, time);

@@ -34,11 +34,11 @@ public sealed class BackupRepository(IBackupFolder folder)
             : throw new IOException($"{path} is damaged.");
     }
 
-    /// <summary>Adds a generation, and removes all but the newest ones with the pieces that only they had.</summary>
+    /// <summary>Adds a generation, and removes all but the newest ones and the newest good one, with the pieces that only they had.</summary>
     /// <param name="source">The cluster.</param>
     /// <param name="pattern">The channels and streams to save.</param>
     /// <param name="keep">Generations that stay, the new one included.</param>
-    /// <param name="warn">Takes a sentence about an older generation that cannot be read, or a lock that stays.</param>
+    /// <param name="warn">Takes a sentence about an older generation that cannot be read, a further try that has failed, or a lock that stays.</param>
     public async Task<AddedGeneration> AddAsync(IBackupSource source, string pattern, int keep, Action<string> warn)
     {
         var writing = await folder.LockAsync();
@@ -69,7 +69,7 @@ public sealed class BackupRepository(IBackupFolder folder)
             throw new IOException($"This place has backups of \"{former.Content.Pattern}\", which those of \"{pattern}\" would push out. Name another place.");
         }
 
-        var writer = new GenerationWriter(folder, source, await folder.ListAsync(Pieces));
+        var writer = new GenerationWriter(folder, source, await folder.ListAsync(Pieces), warn);
         var generation = await writer.WriteAsync(pattern, former?.Content);
 
         // A lock on a bucket can expire, and another backup may then have removed pieces.
@@ -149,15 +149,47 @@ public sealed class BackupRepository(IBackupFolder folder)
         }
     }
 
+    /// <summary>The newest generation without a fault, and the newest that is of one moment too. Worse ones must not push these out.</summary>
+    private async Task<List<string>> FindBestAsync(string[] names)
+    {
+        var best = new List<string>();
+        foreach (var name in Enumerable.Reverse(names))
+        {
+            IReadOnlyList<BackupRemark> remarks;
+            try
+            {
+                remarks = (await OpenAsync(name)).Remarks;
+            }
+            catch (IOException exception) when (exception is not BackupNotReadException)
+            {
+                // A damaged generation is none of the best.
+                continue;
+            }
+
+            if (remarks.Count == 0)
+            {
+                return [.. best, name];
+            }
+
+            if (best.Count == 0 && !remarks.Any(static remark => remark.IsFault))
+            {
+                best.Add(name);
+            }
+        }
+
+        return best;
+    }
+
     private async Task<int> PruneAsync(string[] names, int keep, Dictionary<string, long> unused, Action<string> warn)
     {
-        var removed = names.SkipLast(keep).ToList();
+        var best = names.Length > keep ? await FindBestAsync(names) : [];
+        var removed = names.SkipLast(keep).Except(best, StringComparer.Ordinal).ToList();
         foreach (var name in removed)
         {
             await folder.DeleteAsync($"{Generations}/{name}");
         }
 
-        foreach (var name in names.TakeLast(keep))
+        foreach (var name in names.Except(removed, StringComparer.Ordinal))
         {
             // What a generation that cannot be read now needs is unknown, so every piece stays.
             if (await TryOpenAsync(name, warn) is not { } kept)

@@ -13,7 +13,8 @@ namespace Bayou.Grains.Backups;
 /// <param name="folder">The repository's place.</param>
 /// <param name="source">The cluster.</param>
 /// <param name="present">The pieces that are there, with their lengths.</param>
-internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource source, Dictionary<string, long> present)
+/// <param name="warn">Takes a sentence about a further try that has failed.</param>
+internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource source, Dictionary<string, long> present, Action<string> warn)
 {
     private const int PieceBytes = 4 << 20;
 
@@ -35,22 +36,35 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
 
     public async Task<Generation> WriteAsync(string pattern, Generation? former)
     {
-        for (var tries = 1; ; tries++)
+        var generation = await PinAndWriteAsync(pattern, former);
+        for (var tries = 1; _hasLostPins && tries < MaxTries; tries++)
         {
-            var listed = Generation.Parser.ParseFrom((await source.PinAsync(pattern)).Span);
+            var lackedStreams = LacksStreams;
             try
             {
-                former = await WriteAsync(pattern, listed, former);
+                generation = await PinAndWriteAsync(pattern, generation);
             }
-            finally
+            catch (Exception exception) when (exception is not OperationCanceledException)
             {
-                await source.ReleaseAsync(listed.Id);
+                warn($"Another try for one moment has failed, so the one before is saved. {exception.Message}");
+                LacksStreams = lackedStreams;
+                break;
             }
+        }
 
-            if (!_hasLostPins || tries == MaxTries)
-            {
-                return former;
-            }
+        return generation;
+    }
+
+    private async Task<Generation> PinAndWriteAsync(string pattern, Generation? former)
+    {
+        var listed = Generation.Parser.ParseFrom((await source.PinAsync(pattern)).Span);
+        try
+        {
+            return await WriteAsync(pattern, listed, former);
+        }
+        finally
+        {
+            await source.ReleaseAsync(listed.Id);
         }
     }
 

@@ -57,6 +57,7 @@ internal sealed class PinnedChannel(string channel, byte[] state, IPinnedMessage
     }
 
     /// <summary>Reads the next messages after a sequence. The last excerpt ends at the last sequence, and has none pending.</summary>
+    /// <exception cref="IOException">Messages of the state are gone, as in a database after the channel's deletion.</exception>
     public StreamExcerpt ReadExcerpt(ulong after)
     {
         var (machine, subjects, found, bytes) = (_machine.Value, new MessageSubjects(channel), new List<StoredMessage>(), 0);
@@ -68,7 +69,13 @@ internal sealed class PinnedChannel(string channel, byte[] state, IPinnedMessage
                 reader.Seek(next);
             }
 
-            if (!reader.TryRead(out var batch))
+            var hasBatch = reader.TryRead(out var batch);
+            if (machine.CountMessages(after + 1, hasBatch ? batch.BaseSequence - 1 : machine.LastSequence) > 0)
+            {
+                throw new IOException($"The pin of {channel} lacks messages after sequence {after}.");
+            }
+
+            if (!hasBatch)
             {
                 after = machine.LastSequence;
                 break;

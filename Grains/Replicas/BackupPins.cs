@@ -29,6 +29,18 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     private (string Backup, int Round, WorkerPause Workers, ITimer Limit)? _pause;
     private ITimer? _checks;
 
+    /// <summary>The number of backups and snapshots that this silo knows of.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _backups.Count;
+            }
+        }
+    }
+
     /// <summary>
     /// On the channel's worker: pins a channel whose newest state is here. A call that arrives after the pause of its round changes nothing, since the backup
     /// may be reading by then.
@@ -54,15 +66,10 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     /// <summary>On the channel's worker: pins a channel for a snapshot, unless there are too many.</summary>
     public void PinSnapshot(string snapshot, ChannelReplica channel)
     {
-        lock (_gate)
+        if (Count < MaxSnapshots)
         {
-            if (_backups.Count >= MaxSnapshots)
-            {
-                return;
-            }
+            Pin(snapshot, round: 1, channel, hasStopped: false);
         }
-
-        Pin(snapshot, round: 1, channel, hasStopped: false);
     }
 
     /// <summary>The state of a pinned channel; null if the pin has ended or was never here.</summary>

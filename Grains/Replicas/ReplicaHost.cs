@@ -98,6 +98,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 IsolatesFaults = environment.IsolatesFaults,
             };
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
+        Pins = new BackupPins(_services, _workers, _channels);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf, TimeLimit);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);
         _monitor = new SiloMonitor(_services, _workers, _balance, OnLate);
@@ -176,6 +177,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     /// <summary>The jobs of this server that make no progress.</summary>
     internal StandingJobs Jobs { get; init; } = new();
+
+    /// <summary>The channels that backups and snapshots keep readable on this silo.</summary>
+    internal BackupPins Pins { get; }
 
     /// <summary>Services for the replicas of this silo.</summary>
     internal ReplicaServices Services => _services;
@@ -383,6 +387,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _isDisposed = true;
+
+        // First, since a pause would hold up the last checkpoint.
+        Pins.Dispose();
         if (_tickTimer is not null)
         {
             await _tickTimer.DisposeAsync();

@@ -11,7 +11,7 @@ namespace Bayou.Silo.Administration;
 /// <param name="time">Measures the timeout.</param>
 internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout, TimeProvider time) : IDisposable
 {
-    private readonly TimeSpan _timeout = timeout ?? TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(15);
 
     /// <inheritdoc cref="IAdminConnection.Address"/>
     public string Address => connection.Address;
@@ -27,16 +27,23 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
                 var (status, body) = await connection.SendAsync(operation, operation.Write(request), limit);
                 return await ReadAsync(status, body, limit);
             },
+            timeout ?? UsualTimeout,
             cancellation);
 
     /// <summary>Returns either a stream of the download or the server's refusal. The timeout ends when the download begins.</summary>
     public Task<(Stream? File, AdminAnswer? Refusal)> DownloadAsync<TRequest>(Operation<TRequest> operation, TRequest request, CancellationToken cancellation)
+        where TRequest : class => DownloadAsync(operation, request, usualTimeout: null, cancellation);
+
+    /// <summary>The same for an operation that takes longer than others. A timeout that the user has named still holds.</summary>
+    public Task<(Stream? File, AdminAnswer? Refusal)> DownloadAsync<TRequest>(
+        Operation<TRequest> operation, TRequest request, TimeSpan? usualTimeout, CancellationToken cancellation)
         where TRequest : class => LimitAsync<(Stream?, AdminAnswer?)>(
             async limit =>
             {
                 var (status, body) = await connection.SendAsync(operation, operation.Write(request), limit);
                 return status == HttpStatusCode.OK ? (body, null) : (null, await ReadAsync(status, body, limit));
             },
+            timeout ?? usualTimeout ?? UsualTimeout,
             cancellation);
 
     public void Dispose() => connection.Dispose();
@@ -60,9 +67,9 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
         }
     }
 
-    private async Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
+    private async Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> ask, TimeSpan longest, CancellationToken cancellation)
     {
-        using var expiry = new CancellationTokenSource(_timeout, time);
+        using var expiry = new CancellationTokenSource(longest, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, expiry.Token);
         try
         {
@@ -70,7 +77,7 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
         }
         catch (OperationCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            throw new HttpRequestException($"No answer within {_timeout.TotalSeconds} seconds. {connection.AdviceOnSilence}".TrimEnd(), exception);
+            throw new HttpRequestException($"No answer within {longest.TotalSeconds} seconds. {connection.AdviceOnSilence}".TrimEnd(), exception);
         }
     }
 }

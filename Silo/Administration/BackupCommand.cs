@@ -68,16 +68,18 @@ internal sealed class BackupCommand(AdminConsole console)
             return (reader, "");
         }
 
+        // If this fails, another backup may be writing the file, so it must stay.
         var unfinished = file + ".part";
+        var created = console.Files.Create(unfinished);
         try
         {
             BackupSummary saved;
             BackupReader reader;
-            using (var output = console.Files.Create(unfinished))
+            using (created)
             {
-                reader = new BackupReader(answer, output);
+                reader = new BackupReader(answer, created);
                 saved = reader.ReadToEnd();
-                console.Files.Sync(output);
+                console.Files.Sync(created);
             }
 
             // An older file may have the only copy of what this one lacks.
@@ -96,7 +98,7 @@ internal sealed class BackupCommand(AdminConsole console)
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
         var query = new BackupFileQuery { Channel = parse.GetValue(_channel), Partial = true };
-        var (file, refusal) = await client.DownloadAsync(Operations.Backup, query, cancellation);
+        var (file, refusal) = await client.DownloadAsync(Operations.Backup, query, RemoteBackupSource.PinTimeout, cancellation);
         await using (file ?? throw new ErrorAnswerException(refusal!))
         {
             var (reader, line) = Save(file, path);
@@ -158,10 +160,10 @@ internal sealed class BackupCommand(AdminConsole console)
         await using var file = console.Files.OpenRead(path);
         var reader = new BackupReader(file);
         var saved = reader.ReadToEnd();
-        await console.Output.WriteLineAsync(
-            $"{(HasFault(reader.Remarks) ? "Incomplete" : "Good")}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
+        var state = HasFault(reader.Remarks) ? "Incomplete" : reader.Remarks.Count > 0 ? "Not one moment" : "Good";
+        await console.Output.WriteLineAsync($"{state}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
         await console.Errors.WriteAsync(BackupPlace.Show(reader.Remarks));
-        return AdminExitCode.Done;
+        return HasFault(reader.Remarks) ? AdminExitCode.Refused : AdminExitCode.Done;
     }
 
     private async Task<int> ListAsync(string place, bool verifies)
@@ -176,6 +178,7 @@ internal sealed class BackupCommand(AdminConsole console)
         var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
         var table = new TextTable("GENERATION", "STREAMS", "BYTES", "STATE");
         var (results, faults, remarks) = (new Dictionary<string, CheckedPiece>(StringComparer.Ordinal), new List<string>(), new List<string>());
+        var isNewestIncomplete = false;
         foreach (var name in names)
         {
             try
@@ -183,7 +186,11 @@ internal sealed class BackupCommand(AdminConsole console)
                 var generation = await repository.OpenAsync(name);
                 var own = verifies ? await generation.VerifyAsync(results) : [];
                 faults.AddRange(own);
-                var state = own.Count > 0 ? "damaged" : HasFault(generation.Remarks) ? "incomplete" : verifies ? "good" : "not checked";
+                isNewestIncomplete = HasFault(generation.Remarks);
+                var state = own.Count > 0 ? "damaged"
+                    : HasFault(generation.Remarks) ? "incomplete"
+                    : generation.Remarks.Count > 0 ? "not one moment"
+                    : verifies ? "good" : "not checked";
                 table.Add(name, $"{generation.Streams.Count}", $"{generation.Bytes}", state);
                 remarks.AddRange(generation.Remarks.Select(remark => $"{name}: {remark.Text}"));
             }
@@ -196,6 +203,6 @@ internal sealed class BackupCommand(AdminConsole console)
 
         await console.Output.WriteAsync(table.ToString());
         await console.Errors.WriteAsync(string.Concat(remarks.Concat(faults.Distinct()).Select(static line => line + "\n")));
-        return faults.Count == 0 ? AdminExitCode.Done : AdminExitCode.Refused;
+        return faults.Count > 0 || (verifies && isNewestIncomplete) ? AdminExitCode.Refused : AdminExitCode.Done;
     }
 }

@@ -8,6 +8,9 @@ namespace Bayou.Silo.Administration;
 /// <summary>Reads for a backup from a running server. A step is repeated for a while if the cluster cannot answer, as when a server is lost.</summary>
 internal sealed class RemoteBackupSource(AdminClient client, CancellationToken cancellation) : IBackupSource
 {
+    /// <summary>The cluster searches up to 20 seconds for one moment, and its last round may wait for leaders.</summary>
+    public static readonly TimeSpan PinTimeout = TimeSpan.FromSeconds(45);
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
@@ -15,7 +18,8 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
 
     public Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupListQuery { Channel = pattern });
 
-    public Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => FetchAsync(Operations.ListForBackup, new BackupListQuery { Channel = pattern, Pin = true });
+    public Task<ReadOnlyMemory<byte>> PinAsync(string pattern) =>
+        FetchAsync(Operations.ListForBackup, new BackupListQuery { Channel = pattern, Pin = true }, PinTimeout);
 
     public Task<ReadOnlyMemory<byte>> CaptureAsync(string channel, ulong group, string? pin = null) =>
         FetchOfChannelAsync(Operations.CaptureForBackup, new BackupStateQuery { Channel = channel, Group = group, Pin = pin });
@@ -53,7 +57,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> FetchAsync<TQuery>(Operation<TQuery> step, TQuery query)
+    private async Task<ReadOnlyMemory<byte>> FetchAsync<TQuery>(Operation<TQuery> step, TQuery query, TimeSpan? usualTimeout = null)
         where TQuery : class
     {
         var begun = client.Time.GetTimestamp();
@@ -62,7 +66,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
             var mayRepeat = _hasAnswered && client.Time.GetElapsedTime(begun) < Patience;
             try
             {
-                var (file, refusal) = await client.DownloadAsync(step, query, cancellation);
+                var (file, refusal) = await client.DownloadAsync(step, query, usualTimeout, cancellation);
                 if (file is not null)
                 {
                     return await ReadAsync(file);

@@ -100,6 +100,7 @@ internal sealed class StreamSnapshots(
     {
         using var acks = replies.OfferToLeaves($"$JS.SNAPSHOT.ACK.*.{id}.>");
         var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
+        var hasPin = stats is { PinnedCount: not null, Messages: > 0 };
         try
         {
             using var backup = new StreamBackupWriter(info);
@@ -112,7 +113,7 @@ internal sealed class StreamSnapshots(
             for (var after = Math.Max(first, 1) - 1; after < last && info.State.Messages > 0;)
             {
                 var excerpt = isPinned ? await LeaderCalls.RetryAsync(time, () => grains.GetChannel(stream.Channel).ReadPinnedAsync(id, after)) : null;
-                isPinned = excerpt is not null;
+                (isPinned, hasPin) = (excerpt is not null, excerpt is { PendingCount: > 0 });
                 excerpt ??= await LeaderCalls.RetryAsync(
                     time, () => grains.GetStream(stream.Channel).CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: string.Empty)));
                 if (excerpt is null)
@@ -132,7 +133,7 @@ internal sealed class StreamSnapshots(
                 await chunks.SendAsync(backup.Output, isLast: false);
             }
 
-            // The pin stays with its leader. Under another one, a key that was overwritten meanwhile would have neither value in the snapshot.
+            // A pin checks its own messages, but stays with its leader. Under another one, a key that was overwritten meanwhile would have neither value.
             if (!isPinned && count < stats?.PinnedCount)
             {
                 replies.SendStatus(request.DeliverSubject, "500 Stream Changed During Snapshot");
@@ -173,6 +174,23 @@ internal sealed class StreamSnapshots(
         finally
         {
             _flows.TryRemove(id, out _);
+            if (hasPin)
+            {
+                await EndPinAsync(id, stream, stats!.LastSequence);
+            }
+        }
+    }
+
+    /// <summary>Ends the pin of a snapshot that has broken off, by asking for its last excerpt.</summary>
+    private async Task EndPinAsync(string id, StreamSettings stream, ulong last)
+    {
+        try
+        {
+            await grains.GetChannel(stream.Channel).ReadPinnedAsync(id, after: last);
+        }
+        catch (Exception exception) when (exception.IsFailedCall())
+        {
+            // The pin ends by itself when it has been idle for a while.
         }
     }
 

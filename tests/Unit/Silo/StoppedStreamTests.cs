@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Bayou.Grains.Interfaces.Identity;
@@ -55,6 +56,7 @@ public sealed class StoppedStreamTests
         await AskAsync(client, "other", "goes on");
 
         await StopAndDeleteChannelAsync(host!, client, server.Monitoring!, directory);
+        await BreakSnapshotOffAsync(host!, client);
         await ReplaceByBackupAsync(client);
         Assert.Equal(3, (await AskAsync(client, "S", "third")).GetProperty("seq").GetInt32());
         Assert.Equal("second", (await PullAsync(client)).Text);
@@ -111,6 +113,25 @@ public sealed class StoppedStreamTests
         }
 
         Assert.Equal(2, (await AskAsync(client, "$JS.API.STREAM.LIST", "")).GetProperty("streams").GetArrayLength());
+    }
+
+    /// <summary>A snapshot whose receiver acks no chunk ends its pin, long before that would be idle.</summary>
+    private static async Task BreakSnapshotOffAsync(ReplicaHost host, NatsConnection client)
+    {
+        for (var i = 0; i < 3; i++)
+        {
+            await client.RequestAsync("other", RandomNumberGenerator.GetBytes(300_000));
+        }
+
+        var receiver = client.Subscribe("unread");
+        await AskAsync(client, "$JS.API.STREAM.SNAPSHOT.other", """{"deliver_subject":"unread","chunk_size":1024,"window_size":1024}""");
+        await receiver.NextAsync();
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
+        limit.CancelAfter(TimeSpan.FromMinutes(1));
+        while (host.Pins.Count > 0)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), limit.Token);
+        }
     }
 
     private static async Task ReplaceByBackupAsync(NatsConnection client)

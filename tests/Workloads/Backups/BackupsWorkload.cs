@@ -81,7 +81,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
     private async Task<bool> SaveAsync(Place place, List<(Server Server, TimeSpan? KillAfter)> commands)
     {
         var results = await Task.WhenAll(commands.Select(command => this.BackUpAsync(command.Server, place.Name, place.Keep, killAfter: command.KillAfter)));
-        var good = results.OfType<SavedBackup>().ToList();
+        var good = results.OfType<SavedBackup>().Where(static backup => backup.IsOneMoment).ToList();
         if (place.Keep is not null)
         {
             place.Good.AddRange(good);
@@ -90,6 +90,12 @@ public sealed class BackupsWorkload(World world) : Workload(world)
                 // One command may have pushed out the generation of the other before that could be copied.
                 await ListAsync(place, "--list");
             }
+        }
+        else if (Array.Exists(results, static backup => backup is { IsOneMoment: false }))
+        {
+            // That backup has replaced the file, and promises less than a restore is checked for.
+            good.Clear();
+            place.Good.Clear();
         }
         else if (good.Count > 0)
         {
@@ -122,7 +128,11 @@ public sealed class BackupsWorkload(World world) : Workload(world)
         }
 
         var result = await this.RunCommandAsync(server: null, ["backup", option, World.Stage.PathOf(place.Name)]);
-        if (!result.IsDone)
+
+        // A later backup may have met a server that was down, and --verify fails for that too.
+        var isOnlyIncomplete = option == "--verify" && result.Output.TrimEnd().EndsWith("incomplete", StringComparison.Ordinal)
+            && !result.Output.Contains("damaged", StringComparison.Ordinal) && !result.Output.Contains("not read", StringComparison.Ordinal);
+        if (!result.IsDone && !isOnlyIncomplete)
         {
             Ledger.Report($"good backup: {option} fails", $"{place.Name}: {result.Output}{result.Errors}");
         }

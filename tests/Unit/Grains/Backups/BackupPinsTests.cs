@@ -1,4 +1,6 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Replicas;
+using Bayou.Storage;
 using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -23,6 +25,32 @@ public sealed class BackupPinsTests
         var excerpt = await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 0);
         Assert.Equal([1UL, 2, 4], excerpt!.Messages.Select(static message => message.Sequence));
         Assert.False(pins.Release(Backup), "The last excerpt has not ended the pin.");
+    }
+
+    [Fact]
+    public async Task PinThatLacksMessagesOfItsState_CannotBeRead()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await using var shorter = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.1", "s.2");
+        await shorter.PublishAsync("s.1");
+        var state = await fixture.Channel.QueryAsync(static machine => machine.Save());
+        using var pin = new PinnedChannel("*S", state, new MessagesOf(shorter.Channel)) { AppliedIndex = 1, FirstSequence = 1, IdsSince = null };
+        Assert.Throws<IOException>(() => pin.ReadExcerpt(after: 0));
+    }
+
+    [Fact]
+    public async Task Pins_EndWithTheirHost()
+    {
+        BackupPins pins;
+        await using (var fixture = await ConsumerFixture.StartAsync())
+        {
+            pins = fixture.Host.Pins;
+            await PinAsync(fixture, pins);
+            Assert.Equal(1, pins.Count);
+        }
+
+        Assert.Equal(0, pins.Count);
     }
 
     [Fact]
@@ -76,4 +104,18 @@ public sealed class BackupPinsTests
         pins.Pin(Backup, round: 1, fixture.Channel, hasStopped: false);
         return true;
     });
+
+    private sealed class MessagesOf(ChannelReplica channel) : IPinnedMessages
+    {
+        public bool KeepsSpace => false;
+
+        public IBatchReader OpenReader() => channel.OpenAt(first: 1, withTrimmed: false);
+
+        public IBatchReader OpenTrimmed(long timestampNanoseconds) => OpenReader();
+
+        public void Dispose()
+        {
+            // Nothing is pinned.
+        }
+    }
 }

@@ -1,6 +1,10 @@
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
+using Bayou.Silo.Administration;
+using Bayou.Silo.BackupPlaces;
+using Bayou.Silo.Commands;
+using Bayou.TestKit;
 using Bayou.Unit.Storage;
 using Google.Protobuf;
 using Xunit;
@@ -19,6 +23,8 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     private int _lostPins;
     private bool _isAbsent;
     private bool _failsToRead;
+    private bool _hasNoMoment;
+    private int _failingPin;
 
     [Theory]
     [InlineData(true)]
@@ -59,6 +65,50 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     }
 
     [Fact]
+    public async Task WorseGenerations_PushNoBetterOneOut_UntilAGoodOneFollows()
+    {
+        var good = (await AddAsync()).Generation;
+        (_last, _hasNoMoment) = (4, true);
+        await AddAsync();
+        var complete = (await AddAsync()).Generation;
+        (_last, _isAbsent) = (5, true);
+        await AddAsync();
+        var incomplete = (await AddAsync()).Generation;
+        Assert.Equal([good.Name, complete.Name, incomplete.Name], await new BackupRepository(this).ListAsync());
+        Assert.Equal((6L, 8L), ((await ReadAsync(good)).Messages, (await ReadAsync(complete)).Messages));
+
+        (_hasNoMoment, _isAbsent) = (false, false);
+        Assert.Equal(3, (await AddAsync()).Removed);
+    }
+
+    [Fact]
+    public async Task SecondTryThatFails_LeavesTheFirst()
+    {
+        (_lostPins, _failingPin) = (1, 2);
+        var warnings = new List<string>();
+        var added = await new BackupRepository(this).AddAsync(this, ">", keep: 1, warnings.Add);
+        Assert.Equal(6, (await ReadAsync(added.Generation)).Messages);
+        Assert.Contains("later time", Assert.Single(added.Generation.Remarks).Text, StringComparison.Ordinal);
+        Assert.EndsWith("No answer.", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, false, "good", AdminExitCode.Done)]
+    [InlineData(true, false, "not one moment", AdminExitCode.Done)]
+    [InlineData(false, true, "incomplete", AdminExitCode.Refused)]
+    public async Task Verify_NamesTheStateOfTheNewest_AndFailsIfThatIsIncomplete(bool hasNoMoment, bool isAbsent, string state, int exitCode)
+    {
+        using var directory = new TemporaryDirectory();
+        using var folder = new DirectoryFolder(directory.Path);
+        await new BackupRepository(folder).AddAsync(this, ">", keep: 2, static _ => { });
+        (_hasNoMoment, _isAbsent) = (hasNoMoment, isAbsent);
+        await new BackupRepository(folder).AddAsync(this, ">", keep: 2, static _ => { });
+        await using var output = new StringWriter();
+        Assert.Equal(exitCode, await AdminCommand.RunAsync(["backup", "--verify", directory.Path], output, TextWriter.Null));
+        Assert.EndsWith(state, output.ToString().TrimEnd(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task OtherMessagesUnderTheSameSequences_AreNeitherGoodNorRestored()
     {
         var generation = (await AddAsync()).Generation;
@@ -76,8 +126,9 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
 
     Task<ReadOnlyMemory<byte>> IBackupSource.PinAsync(string pattern)
     {
-        _pinCount++;
-        return Answer(List());
+        var listed = ++_pinCount == _failingPin ? throw new HttpRequestException("No answer.") : List();
+        listed.Remarks.Add(_hasNoMoment ? [BackupRemarks.NoMoment] : []);
+        return Answer(listed);
     }
 
     Task<ReadOnlyMemory<byte>> IBackupSource.CaptureAsync(string channel, ulong group, string? pin) =>
