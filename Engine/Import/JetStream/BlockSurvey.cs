@@ -35,8 +35,11 @@ internal sealed class BlockSurvey
         changes?.Deleted.ForEach(deleted.Add);
     }
 
-    /// <summary>Takes the sequence and time of each message that goes over a limit at which <c>discard: new</c> refuses the newer message instead.</summary>
-    public Action<ulong, long>? PushedOut { get; init; }
+    /// <summary>Takes each message that goes over a limit at which <c>discard: new</c> refuses the newer message instead.</summary>
+    public Action<BlockRecord>? PushedOut { get; init; }
+
+    /// <summary>Messages after this sequence are passed over.</summary>
+    public ulong UpTo { get; init; } = ulong.MaxValue;
 
     public long Count { get; private set; }
 
@@ -58,7 +61,7 @@ internal sealed class BlockSurvey
         for (var place = block.Count - 1; place >= 0; place--)
         {
             var record = block[place];
-            if (!record.IsMessage || record.Sequence < first || record.Sequence == _previous || _deleted.Contains(record.Sequence))
+            if (!record.IsMessage || record.Sequence < first || record.Sequence > UpTo || record.Sequence == _previous || _deleted.Contains(record.Sequence))
             {
                 continue;
             }
@@ -106,7 +109,7 @@ internal sealed class BlockSurvey
         {
             if (_refusesPerSubject)
             {
-                PushedOut?.Invoke(record.Sequence, record.Timestamp);
+                PushedOut?.Invoke(record);
             }
 
             return true;
@@ -115,7 +118,7 @@ internal sealed class BlockSurvey
         _isFull = _isFull || (_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes);
         if (_isFull)
         {
-            PushedOut?.Invoke(record.Sequence, record.Timestamp);
+            PushedOut?.Invoke(record);
         }
 
         return _isFull;

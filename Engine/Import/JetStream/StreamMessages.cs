@@ -137,14 +137,16 @@ public sealed class StreamMessages
     /// <summary>Tries out whether the messages of a log would push a message that matters over a limit. Changes nothing.</summary>
     /// <param name="config">The settings of the stream.</param>
     /// <param name="changes">Changes in a Raft log that the files may lack.</param>
-    /// <param name="matters">Judges a message by its sequence and its time.</param>
-    internal bool PushesOut(JsonElement config, LoggedChanges changes, Func<ulong, long, bool> matters)
+    /// <param name="upTo">The last sequence of the log that is tried.</param>
+    /// <param name="matters">Judges a message.</param>
+    internal bool PushesOut(JsonElement config, LoggedChanges changes, ulong upTo, Func<BlockRecord, bool> matters)
     {
         var (deleted, isPushedOut) = (new SequenceBits(), false);
         deleted.Add(_index.Deleted);
         var survey = new BlockSurvey(config, deleted, changes, cutBatchAt: 0)
         {
-            PushedOut = (sequence, timestamp) => isPushedOut = isPushedOut || matters(sequence, timestamp),
+            PushedOut = record => isPushedOut = isPushedOut || matters(record),
+            UpTo = upTo,
         };
         foreach (var (file, block) in LoadAll(_blocks.Append(BlockFile.Of(changes.Records, _folder, _stream, _keys)).Reverse()))
         {

@@ -1,4 +1,8 @@
+using System.Text;
+using System.Text.Json;
+using Bayou.Import.Blocks;
 using Bayou.Import.JetStream;
+using Bayou.Records;
 
 namespace Bayou.Import.JetStreamCluster;
 
@@ -67,9 +71,44 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         && consumers.TrueForAll(consumer => consumer.Progress?.Pending.Contains(sequence) != true
             && (retention == "workqueue" || consumer.Progress?.LastSent >= sequence));
 
-    /// <summary>Whether a consumer has got past a message and none waits for its ack, so that acks may have removed it.</summary>
-    private static bool IsConsumed(ulong sequence, List<NatsConsumer> consumers) => consumers.Exists(consumer => consumer.Progress?.LastSent >= sequence)
-        && consumers.TrueForAll(consumer => consumer.Progress?.Pending.Contains(sequence) != true);
+    /// <summary>Whether all consumers that want a message have got past it and none waits for its ack, so that acks may have removed it.</summary>
+    private static bool IsConsumed(BlockRecord message, List<NatsConsumer> consumers)
+    {
+        var isWanted = false;
+        foreach (var consumer in consumers)
+        {
+            if (!Wants(consumer.Description.Config, message.Subject))
+            {
+                continue;
+            }
+
+            if (consumer.Progress is not { } progress || progress.LastSent < message.Sequence || progress.Pending.Contains(message.Sequence))
+            {
+                return false;
+            }
+
+            isWanted = true;
+        }
+
+        return isWanted;
+    }
+
+    private static bool Wants(JsonElement consumer, ReadOnlySpan<byte> subject)
+    {
+        var filters = consumer.Field("filter_subjects").Items().Select(static filter => filter.ToString()).Append(consumer.Text("filter_subject"));
+        var hasFilter = false;
+        foreach (var filter in filters.Where(static filter => filter.Length > 0))
+        {
+            if (Wildcards.MatchesStored(Encoding.UTF8.GetBytes(filter), subject))
+            {
+                return true;
+            }
+
+            hasFilter = true;
+        }
+
+        return !hasFilter;
+    }
 
     private Assignments ReadAssignments()
     {
@@ -120,8 +159,8 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         if (best is not null)
         {
             var log = copies.Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
-            var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report);
-            var changes = replay is null ? null : Replay(log!, () => replay.Run(sequence => IsConsumed(sequence, consumers)), otherwise: null);
+            var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report, note);
+            var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
             best.Files.Messages.Settle(config, changes);
         }

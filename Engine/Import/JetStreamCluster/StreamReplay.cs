@@ -19,9 +19,14 @@ public delegate byte[] SubjectMapper(string source, string destination, byte[] s
 /// <param name="hasAllReplicas">Whether the files of every replica were looked at.</param>
 /// <param name="map">Applies the stream's transform.</param>
 /// <param name="report">Takes what is lost.</param>
-internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, RaftLog log, bool hasAllReplicas, SubjectMapper map, Action<Damage> report)
+/// <param name="note">Takes what is left out on purpose.</param>
+internal sealed class StreamReplay(
+    AssignedStream stream, StreamMessages files, RaftLog log, bool hasAllReplicas, SubjectMapper map, Action<Damage> report, Action<string> note)
 {
     private const byte StateMagic = 42;
+
+    /// <summary>The level of the API that came with 2.12.</summary>
+    private const int LevelOfEarlyAcks = 2;
 
     private readonly LoggedChanges _changes = new(stream.Name, files.LastSequence);
     private readonly List<LoggedMessage> _batch = [];
@@ -45,9 +50,9 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
     private bool IsRemovedByAcks => Config.Text("retention") is "workqueue" or "interest";
 
     /// <summary>Reads the log. Its messages never push stored ones out of a stream that refuses new messages when it is full.</summary>
-    /// <param name="isConsumed">Whether the consumers have finished with the message of a sequence.</param>
+    /// <param name="isConsumed">Whether the consumers have finished with a message.</param>
     /// <exception cref="InvalidDataException">An entry is malformed, or of an unknown kind.</exception>
-    public LoggedChanges Run(Func<ulong, bool> isConsumed)
+    public LoggedChanges Run(Func<BlockRecord, bool> isConsumed)
     {
         ReadLog();
 
@@ -58,17 +63,24 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
         }
 
         var expiredUpTo = Config.Number("max_age") is > 0 and var maxAge ? _changes.LastTimestamp - maxAge : long.MinValue;
-        if (!files.PushesOut(Config, _changes, (sequence, timestamp) => timestamp > expiredUpTo && !(IsRemovedByAcks && isConsumed(sequence))))
+        bool Matters(BlockRecord message) => message.Timestamp > expiredUpTo && !(IsRemovedByAcks && isConsumed(message));
+        if (!files.PushesOut(Config, _changes, _changes.LastSequence, Matters))
         {
             return _changes;
         }
 
         // 2.11 finds a stream full only after the log, though its entries look like those of later versions. It writes its files before it answers, so it
-        // has acknowledged no message that the files of all replicas lack.
-        if (!IsRoomKnown || !hasAllReplicas)
+        // has acknowledged no message that the files of all replicas lack. A later version may have, above all if there was room for the first one.
+        if (!IsRoomKnown || !hasAllReplicas || stream.Assignment.Description.RequiredLevel >= LevelOfEarlyAcks
+            || !files.PushesOut(Config, _changes, files.LastSequence + 1, Matters))
         {
             report(log.DamageOf($"the messages of stream {stream.Name} after {files.LastSequence} are only in the log and break its limits, so they may "
                 + "have been refused; they are left out"));
+        }
+        else
+        {
+            note($"Stream {stream.Account} > {stream.Name} was full at sequence {files.LastSequence}. The later messages in its log count as refused, "
+                + "and are left out");
         }
 
         return _changes.WithoutMessagesAfter(files.LastSequence);

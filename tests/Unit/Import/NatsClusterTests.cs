@@ -21,6 +21,7 @@ public sealed class NatsClusterTests
         Operation.AssignConsumer, Assigned.Replace("SG", "CG") + """ "name":"c","stream":"S","consumer":{"ack_policy":"explicit"} }""");
 
     private readonly List<Damage> _damage = [];
+    private readonly List<string> _notes = [];
 
     [Fact]
     public void Stream_ComesFromTheFurthestFilesWithTheRestOfTheFurthestLog()
@@ -111,6 +112,8 @@ public sealed class NatsClusterTests
     [InlineData(""" "max_msgs_per_subject":2,"discard_new_per_subject":true """, false, 1, 2)]
     [InlineData(""" "max_msgs":2,"retention":"workqueue" """, true, 1, 2)]
     [InlineData(""" "max_msgs":2,"allow_msg_ttl":true """, true, 1, 2)]
+    [InlineData(""" "max_msgs":3 """, true, 1, 2)]
+    [InlineData(""" "max_msgs":2,"metadata":{"_nats.req.level":"2"} """, true, 1, 2)]
     [InlineData(""" "max_msgs":4 """, false, 1, 2, 3, 4)]
     [InlineData(""" "max_msgs":2,"max_msgs_per_subject":2 """, false, 3, 4)]
     [InlineData(""" "max_msgs":2,"max_age":2 """, false, 3, 4)]
@@ -119,6 +122,27 @@ public sealed class NatsClusterTests
         NatsFiles[] servers = [Full("n1", limits), Full("n2", limits)];
         Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(Read(servers).Single(), _damage.Add));
         Assert.Equal(isInDoubt ? 1 : 0, _damage.Count);
+        Assert.Equal(!isInDoubt && left[^1] == 2 ? 1 : 0, _notes.Count);
+    }
+
+    /// <summary>One consumer has finished with the two stored messages, whose subject is a. The other one has had none.</summary>
+    [Theory]
+    [InlineData("interest", "", "", false)]
+    [InlineData("interest", "a", "b", true)]
+    [InlineData("workqueue", "b", "a", false)]
+    [InlineData("workqueue", "*", "b.c", true)]
+    public void MessagesOfTheLog_PushOutOnlyWhatAllItsConsumersHaveHad(string retention, string busyFilter, string idleFilter, bool isPushedOut)
+    {
+        var server = Server("n1", stored: [1, 2], Message(1), Message(2), Message(3), Message(4)).With("obs/c/meta.inf", "{}"u8.ToArray());
+        Log(server, "_meta_", term: 1,
+            Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S","discard":"new","max_msgs":2,"retention":"{{retention}}"} }"""),
+            Entry(Operation.AssignConsumer, Assigned.Replace("SG", "CG")
+                + $$""" "name":"c","stream":"S","consumer":{"ack_policy":"none","filter_subject":"{{busyFilter}}"} }"""),
+            Entry(Operation.AssignConsumer, Assigned + $$""" "name":"idle","stream":"S","consumer":{"filter_subjects":["{{idleFilter}}"]} }"""));
+        Log(server, "CG", term: 1, Delivered(1, 1, 1), Delivered(2, 2, 1));
+
+        Assert.Equal(isPushedOut ? [3, 4] : [1, 2], SequencesOf(Read(server).Single(), _damage.Add));
+        Assert.Equal(isPushedOut ? 0 : 1, _damage.Count);
     }
 
     [Fact]
@@ -268,5 +292,5 @@ public sealed class NatsClusterTests
     private List<NatsStream> ReadNamed(params NatsFiles[] servers) => ReadAll(servers.Select(one => new NatsDirectory(one, [], _damage.Add) { Id = one.Name }));
 
     private List<NatsStream> ReadAll(IEnumerable<NatsDirectory> servers) =>
-        [.. new NatsCluster([.. servers], static (_, _, subject) => subject, _damage.Add, static _ => { }).ReadStreams()];
+        [.. new NatsCluster([.. servers], static (_, _, subject) => subject, _damage.Add, _notes.Add).ReadStreams()];
 }
