@@ -20,6 +20,9 @@ public sealed class RouteConnection : Peer
     /// <summary>The URL that this server dialed; null if the other server dialed.</summary>
     internal RouteUrl? DialedUrl { get; init; }
 
+    /// <summary>The cluster's options when this server sent its greeting; null until then.</summary>
+    internal ClusterOptions? GreetedUnder { get; set; }
+
     internal bool IsSolicited => DialedUrl is not null;
 
     /// <summary>Whether the configuration names the other server.</summary>

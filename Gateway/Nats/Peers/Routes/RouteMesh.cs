@@ -208,7 +208,7 @@ public sealed partial class RouteMesh : IClusterName
                 route.IsShutOut = true;
                 Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
             }
-            else if (endsLogin && route.IsSolicited && !IsKnown(route, options))
+            else if (endsLogin && route.IsSolicited && (!IsKnown(route, options) || HasSentEndedLogin(route, before, options)))
             {
                 route.IsShutOut = true;
                 route.CloseAfterFlush(ClosedReason.RouteRemoved);
@@ -326,6 +326,7 @@ public sealed partial class RouteMesh : IClusterName
     {
         lock (_gate)
         {
+            route.GreetedUnder = _options;
             var info = Describe().ToLine();
             return route.DialedUrl is { } url ? [.. LogIn(url).ToLine(), .. info] : info;
         }
@@ -481,6 +482,13 @@ public sealed partial class RouteMesh : IClusterName
             return Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
         }
 
+        if (route.GreetedUnder is { } greetedUnder && HasSentEndedLogin(route, greetedUnder, _options))
+        {
+            // The dialer tries again only if it knows that a server has answered.
+            route.Remote = info;
+            return Drop(route, ClosedReason.RouteRemoved);
+        }
+
         if (info.Account is { Length: > 0 })
         {
             // This server uses one connection for all accounts; a per-account connection can neither add to it nor replace it.
@@ -574,6 +582,13 @@ public sealed partial class RouteMesh : IClusterName
     /// <summary>Whether a caller that was admitted before a reload, with a password or without any, is refused after it.</summary>
     private static bool EndsLogin(ClusterOptions before, ClusterOptions now) => !now.AdmitsAnonymous && (before.AdmitsAnonymous || before.User != now.User
         || Array.Exists([before.Password, before.OtherPassword], old => old is not null && old != now.Password && old != now.OtherPassword));
+
+    /// <summary>
+    /// Whether this server has dialed with a password that it accepted itself before a reload, and refuses after it. The other server may know no newer one.
+    /// </summary>
+    private static bool HasSentEndedLogin(RouteConnection route, ClusterOptions before, ClusterOptions now) => route.DialedUrl is { Password: not null } url
+        && before.User is not null && new RouteConnect { User = url.User, Password = url.Password } is var login
+        && RouteAuthenticator.Accepts(before, login) && !RouteAuthenticator.Accepts(now, login);
 
     /// <summary>Whether the other server has given a password, or has an address that may be sent one.</summary>
     private static bool IsKnown(RouteConnection route, ClusterOptions options) => route.DialedUrl is { } url

@@ -17,7 +17,9 @@ internal sealed class FakeRoute : IDisposable
     private readonly OutboundQueue _outbound;
     private readonly SubjectRouter _router;
 
-    public FakeRoute(SubjectRouter router, bool isSolicited = false, bool isConfigured = false, bool keepsWrites = true, long maxPendingBytes = 1024 * 1024)
+    public FakeRoute(
+        SubjectRouter router, bool isSolicited = false, bool isConfigured = false, bool keepsWrites = true, long maxPendingBytes = 1024 * 1024,
+        string? password = null)
     {
         _router = router;
         Transport = new FakeTransport { KeepsWrites = keepsWrites };
@@ -26,7 +28,7 @@ internal sealed class FakeRoute : IDisposable
         Route =
             new RouteConnection(new ConnectionId(Interlocked.Increment(ref s_lastId)), Transport, _outbound, router, new ConnectionStatistics(Moment.Now(time)))
             {
-                DialedUrl = isSolicited ? new RouteUrl("127.0.0.1", 6222) : null,
+                DialedUrl = isSolicited ? new RouteUrl("127.0.0.1", 6222, password is null ? null : "u", password) : null,
                 IsConfigured = isConfigured,
             };
         _ = _outbound.RunAsync();

@@ -96,6 +96,26 @@ public sealed class RouteMeshTests
         Assert.Equal(ProtocolError.Rejected, mesh.OnInfo(slow.Route, FakeRoute.Info("C")));
     }
 
+    [Theory]
+    [InlineData("old", false, false)]
+    [InlineData("old", true, false)]
+    [InlineData("p", false, true)]
+    [InlineData("of the other server", true, true)]
+    public void LastRoundOfAChangeOfPassword_EndsTheRoutesThatWereDialedWithTheOldOne(string password, bool isConfigured, bool stays)
+    {
+        var mesh = NewMesh(Switching with { OtherPassword = "old" });
+        using var dialed = new FakeRoute(_router, isSolicited: true, isConfigured, password: password);
+        using var slow = new FakeRoute(_router, isSolicited: true, isConfigured, password: password);
+        Assert.Equal(ProtocolError.None, mesh.OnInfo(dialed.Route, FakeRoute.Info("A")));
+        mesh.Greet(slow.Route);
+
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        Assert.Equal(stays, dialed.TakeLines().Any(static line => line.Contains("renewed", StringComparison.Ordinal)));
+        Assert.Equal(stays ? null : ClosedReason.RouteRemoved, dialed.Route.ClosedReason);
+        Assert.Equal(stays ? ProtocolError.None : ProtocolError.Rejected, mesh.OnInfo(slow.Route, FakeRoute.Info("B")));
+    }
+
     [Fact]
     public void FirstRoundsOfAChangeOfPassword_KeepTheTicket()
     {
