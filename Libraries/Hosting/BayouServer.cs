@@ -78,7 +78,18 @@ public class BayouServer : IHostedService, IAsyncDisposable
         var store = await _place.OpenAsync(Stop);
         var options = _options with { Gateway = files.Apply(_options.Gateway, out var tooFew) };
         var source = new ConfigSource(options, files, () => _loaded);
-        _server = ServerHost.Build(options, _loaded.Configuration, source, store, Stop, [.. _features, new ServerFeature("Application", Adopt)]);
+        try
+        {
+            _server = ServerHost.Build(options, _loaded.Configuration, source, store, Stop, [.. _features, new ServerFeature("Application", Adopt)]);
+        }
+        catch
+        {
+            // There is no host that would close the store.
+            store.Dispose();
+            RemoveUnusedStore();
+            throw;
+        }
+
         _place.Notes.WriteTo(_server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
         await ServerHost.StartAsync(_server, _loaded.Warnings, tooFew, cancellationToken);
         _hasStarted = true;

@@ -3,6 +3,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
 using Bayou.Import.JetStream;
+using Bayou.Replication.Formation;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 
@@ -15,7 +16,7 @@ namespace Bayou.Hosting;
 internal static class StoreChoice
 {
     /// <summary>The configuration with the directory that the server is to use, and a warning if the other directory matters.</summary>
-    /// <exception cref="IOException">Both directories have data.</exception>
+    /// <exception cref="IOException">It is not certain which directory has the server's data.</exception>
     public static LoadResult Settle(LoadResult loaded)
     {
         if (loaded is not { Options: { } options, FormerDirectory: { } formerPath } || !HasStore(formerPath))
@@ -23,34 +24,54 @@ internal static class StoreChoice
             return loaded;
         }
 
-        var (namedPath, isClustered) = (options.Streaming.Directory, options.Peers is not null);
-        var (named, former) = (Path.GetFullPath(namedPath), Path.GetFullPath(formerPath));
-        var unused = $"The store in {former} is not used: the configuration names {named}. Remove it if it is not needed, or start on it with -dir {former}";
-        if (HasStore(named) && ChoiceNote.Holds(named))
+        var (named, former) = (Path.GetFullPath(options.Streaming.Directory), Path.GetFullPath(formerPath));
+        if (Directory.Exists(named) && RealPathOf(named) == RealPathOf(former))
+        {
+            return loaded;
+        }
+
+        var unused = $"The store in {former} is not used: the configuration names {named}. To start on it instead, set -dir {former}";
+        var wasChosen = HasStore(named) && ChoiceNote.Holds(named);
+        if (wasChosen && Look(named, options.Peers).HasData)
         {
             return Warn(loaded, unused);
         }
 
-        var inFormer = Look(former, isClustered);
+        var inFormer = Look(former, options.Peers);
         if (!inFormer.HasData)
         {
             return loaded;
         }
 
-        var inNamed = Look(named, isClustered);
+        if (wasChosen)
+        {
+            // The start that wrote the note may have been a mistake.
+            throw new IOException(
+                $"A server has run in {named}, which the configuration names, but that store is empty and {former} has data of Bayou. To use the data, "
+                    + $"set -dir {former}. If it belongs to another server, move it out of the way.");
+        }
+
+        var inNamed = Look(named, options.Peers);
         if (inNamed.HasData)
         {
-            // A link to the same directory, or an exact copy of it, leaves nothing to choose. Released servers also obeyed a default directory that was named.
-            var isSame = inNamed.Survey is not null && inNamed.Survey == inFormer.Survey;
-            return isSame || formerPath == options.Gateway.JetStream.StoreDirectory ? loaded : throw new IOException(
+            // An exact copy leaves nothing to choose.
+            if (inNamed.Survey is not null && inNamed.Survey == inFormer.Survey)
+            {
+                return loaded;
+            }
+
+            // Released servers also obeyed a default directory that was named.
+            return formerPath == options.Gateway.JetStream.StoreDirectory ? Warn(loaded, unused) : throw new IOException(
                 $"Both {named}, which store_dir names, and {former} have data of Bayou, and nothing is merged. Earlier releases used the second one whenever "
                     + "it existed. Move the one that is not needed out of the way, or name the right one with -dir.");
         }
 
-        // Streams of nats-server wait for their takeover, unless the other store has come from them or is part of a cluster.
+        // Either the streams of nats-server are stale or the other store is from a trial. Only a takeover or a cluster shows that the store is the real one.
         if (!inFormer.IsMember && !TakeoverNote.Exists(former) && options.Gateway.JetStream.IsEnabled && LocalFiles.Find(named) is not null)
         {
-            return Warn(loaded, unused);
+            throw new IOException(
+                $"{named} has streams of nats-server, and {former} has data of Bayou. Earlier releases used the second one whenever it existed. To go on "
+                    + $"there, set -dir {former}. To take over the streams of nats-server instead, move {former} out of the way.");
         }
 
         return Warn(
@@ -63,6 +84,12 @@ internal static class StoreChoice
     public static Func<LoadResult> KeepOnReload(Func<LoadResult> reload, ServerOptions configured, ServerOptions chosen) => () =>
         reload() is var next && next.Options?.Streaming.Directory == configured.Streaming.Directory ? InDirectory(next, chosen.Streaming.Directory) : next;
 
+    private static string RealPathOf(string directory) => RunningNatsServer.RealPathOf(Path.TrimEndingDirectorySeparator(directory));
+
+    /// <summary>Whether a store has had peers. A server alone founds a cluster too, whose id follows from its own.</summary>
+    private static bool IsMember(StoreSurvey survey, PeerOptions peers) => survey.Level >= FormatLevels.Growth
+        || (!peers.ByRoutes && survey.Identity.Cluster != Guid.Empty && survey.Identity.Cluster != LoneCluster.IdOf(survey.Identity.Silo));
+
     private static bool HasStore(string directory) => StagedStore.Exists(directory) || TakeoverNote.Exists(directory);
 
     private static LoadResult Warn(LoadResult loaded, string warning) => loaded with { Warnings = [.. loaded.Warnings, warning] };
@@ -71,7 +98,7 @@ internal static class StoreChoice
         loaded with { Options = loaded.Options! with { Streaming = loaded.Options.Streaming with { Directory = directory } } };
 
     /// <summary>A store without channels, as a failed start has left it, has no data. One that has had peers does: they count on its votes.</summary>
-    private static Contents Look(string directory, bool isClustered)
+    private static Contents Look(string directory, PeerOptions? peers)
     {
         if (!HasStore(directory))
         {
@@ -83,7 +110,7 @@ internal static class StoreChoice
             using var disk = new RealDisk(directory);
             StagedStore.Finish(directory, disk);
             var survey = StoreSurvey.Of(disk);
-            var isMember = isClustered && survey is { Level: >= FormatLevels.Growth };
+            var isMember = peers is not null && survey is not null && IsMember(survey, peers);
             return new Contents(survey is { HasChannels: true } || isMember || TakeoverNote.Exists(directory), isMember, survey);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

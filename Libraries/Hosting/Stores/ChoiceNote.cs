@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Hosting.Stores;
 
 /// <summary>
-/// A file beside a store, with the full path of the default directory that the store was preferred to. Whatever appears in that directory afterwards is
-/// another server's. The path is part of the note because a start in the wrong working folder must not decide about the right one.
+/// A file beside a store, with the full path of the default directory that the store was preferred to. Once the store has data, whatever is in that
+/// directory is another server's. The path is part of the note because a start in the wrong working folder must not decide about the right one.
 /// </summary>
 internal static class ChoiceNote
 {

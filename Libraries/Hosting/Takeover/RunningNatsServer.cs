@@ -70,7 +70,7 @@ internal static class RunningNatsServer
     }
 
     /// <summary>The full path of a directory that exists, without symbolic links.</summary>
-    private static string RealPathOf(string path)
+    public static string RealPathOf(string path)
     {
         if (Path.GetDirectoryName(path) is not { } parent)
         {

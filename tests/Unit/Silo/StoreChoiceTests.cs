@@ -2,9 +2,12 @@ using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Records;
+using Bayou.Replication.Formation;
+using Bayou.Replication.Peers;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using static Bayou.Unit.Silo.Loading;
 
@@ -18,6 +21,8 @@ public sealed class StoreChoiceTests : IDisposable
     {
         Nothing,
         EmptyStore,
+        EmptyStoreAfterThisRelease,
+        Damage,
         Data,
         DataAfterThisRelease,
         DataOfATakeover,
@@ -48,7 +53,7 @@ public sealed class StoreChoiceTests : IDisposable
     [InlineData(Held.Nothing, Held.Data, true, "To move the data")]
     [InlineData(Held.EmptyStore, Held.Data, true, "To move the data")]
     [InlineData(Held.NatsStreams, Held.DataOfATakeover, true, "To move the data")]
-    [InlineData(Held.NatsStreams, Held.Data, false, "is not used")]
+    [InlineData(Held.EmptyStoreAfterThisRelease, Held.EmptyStore, false, null)]
     [InlineData(Held.DataAfterThisRelease, Held.Data, false, "is not used")]
     public void FormerDirectory_IsUsedOnlyIfItAloneHasTheServersData(Held named, Held former, bool isUsed, string? warning)
     {
@@ -56,6 +61,7 @@ public sealed class StoreChoiceTests : IDisposable
         Assert.Equal(isUsed ? Former : Named, settled.Options!.Streaming.Directory);
         Assert.Equal(warning is null ? 0 : 1, settled.Warnings.Count);
         Assert.All(settled.Warnings, line => Assert.Contains(warning!, line, StringComparison.Ordinal));
+        Assert.DoesNotContain(settled.Warnings, static line => line.Contains("Remove it", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -63,6 +69,65 @@ public sealed class StoreChoiceTests : IDisposable
     {
         var refusal = Assert.Throws<IOException>(() => Settle(Held.Data, Held.Data));
         Assert.StartsWith($"Both {Named}, which store_dir names, and {Former} have data", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Held.NatsStreams, Held.Data)]
+    [InlineData(Held.NatsStreams, Held.Damage)]
+    [InlineData(Held.EmptyStoreAfterThisRelease, Held.Data)]
+    public void DataInTheFormerDirectory_IsNeverPassedOverForOtherDataOrNone(Held named, Held former)
+    {
+        var refusal = Assert.Throws<IOException>(() => Settle(named, former));
+        Assert.Contains(Named, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"-dir {Former}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("named", Held.DataAfterThisRelease)]
+    [InlineData("named", Held.Damage)]
+    [InlineData("./former/", Held.DataAfterThisRelease)]
+    public void OtherNameOfTheFormerDirectory_LeavesNothingToChoose(string name, Held held)
+    {
+        Fill(Former, held);
+        Directory.CreateSymbolicLink(Named, Former);
+        var loaded = LoadArguments("-js", "-sd", _directory.File(name)) with { FormerDirectory = Former };
+        Assert.Same(loaded, StoreChoice.Settle(loaded));
+    }
+
+    [Fact]
+    public void DataInAStoreDirThatIsPassedOver_IsWarnedOf()
+    {
+        Fill(Named, Held.Data);
+        Fill(Former, Held.Data);
+        var settled = StoreChoice.Settle(LoadArguments("-js", "-sd", Former, "-dir", Named) with { FormerDirectory = Former });
+        Assert.Equal(Named, settled.Options!.Streaming.Directory);
+        Assert.Contains($"{Former} is not used", Assert.Single(settled.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("a", true)]
+    [InlineData("alone", false)]
+    public void StoreWithoutChannels_IsKeptIfItIsAMemberOfAStreamingCluster(string founder, bool isUsed)
+    {
+        Fill(Former, Held.EmptyStore);
+        using (var store = SiloStore.Open(new RealDisk(Former), new StorageOptions(), static _ => { }))
+        {
+            store.JoinCluster(ClusterFormation.ClusterOf([new PeerIdentity(founder, store.Identity.Silo)]));
+        }
+
+        var loaded = Load();
+        var settled = StoreChoice.Settle(loaded with { Options = loaded.Options! with { Peers = new PeerOptions { NodeId = "a" } } });
+        Assert.Equal(isUsed ? Former : Named, settled.Options!.Streaming.Directory);
+    }
+
+    [Fact]
+    public async Task ServerThatCannotBeBuilt_LeavesNoStore()
+    {
+        var loaded = LoadArguments("-dir", Named);
+        var broken = new ServerFeature("Broken", static (_, _) => throw new NotSupportedException());
+        await using var server = new BayouServer(loaded.Options!, loaded, NullLoggerFactory.Instance, [broken]);
+        await Assert.ThrowsAsync<NotSupportedException>(() => server.StartAsync(TestContext.Current.CancellationToken));
+        Assert.False(Directory.Exists(Named));
     }
 
     [Fact]
@@ -78,15 +143,19 @@ public sealed class StoreChoiceTests : IDisposable
         {
             File.WriteAllText(Path.Combine(Directory.CreateDirectory(Path.Combine(directory, "jetstream/$G/streams/S")).FullName, "meta.inf"), "{}");
         }
+        else if (held == Held.Damage)
+        {
+            File.WriteAllText(Path.Combine(Directory.CreateDirectory(directory).FullName, "IDENT.a"), "");
+        }
         else if (held != Held.Nothing)
         {
-            var group = held == Held.EmptyStore ? GroupId.Metadata : new GroupId(1);
+            var group = held is Held.EmptyStore or Held.EmptyStoreAfterThisRelease ? GroupId.Metadata : new GroupId(1);
             using var store = SiloStore.Open(new RealDisk(directory), new StorageOptions(), static _ => { });
             store.Append(new JournalWrite { Group = group, GroupCreated = true, HardState = new StoredHardState(1, 0, 0) });
             store.Pump();
         }
 
-        if (held == Held.DataAfterThisRelease)
+        if (held is Held.DataAfterThisRelease or Held.EmptyStoreAfterThisRelease)
         {
             ChoiceNote.Write(directory);
         }
