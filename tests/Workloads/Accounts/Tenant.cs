@@ -36,8 +36,10 @@ internal sealed class Tenant
                 ["max_bytes_required"] = true,
                 ["disk_max_stream_bytes"] = MostStreamBytes,
                 ["mem_max_stream_bytes"] = MostMemoryStreamBytes,
-                ["max_file"] = MostStreamBytes,
-                ["max_mem"] = MostMemoryStreamBytes / 2,
+
+                // Above the limits for one stream, so that a request can break either alone.
+                ["max_file"] = MostStreamBytes + (MostStreamBytes / 8),
+                ["max_mem"] = MostMemoryStreamBytes + (MostMemoryStreamBytes / 2),
             },
             ["default_permissions"] = new JsonObject
             {

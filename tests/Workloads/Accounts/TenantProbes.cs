@@ -94,7 +94,11 @@ internal sealed class TenantProbes(Workload workload, Tenant tenant, Server serv
     {
         var crowd = Enumerable.Range(0, most + 1).Select(_ => workload.Connect(() => [server], login, "crowd")).ToList();
         await World.WaitAsync(1);
-        if (crowd.TrueForAll(static client => client.Server is not null))
+        if (!await World.EventuallyAsync(() => Task.FromResult(crowd.Exists(static client => client.Server is not null))))
+        {
+            Report($"{whose} gets no connection within its limit", $"{crowd.Count} of {login.User} try");
+        }
+        else if (crowd.TrueForAll(static client => client.Server is not null))
         {
             Report($"{whose} has more connections than its limit", $"{crowd.Count} of {login.User}");
         }

@@ -43,6 +43,7 @@ public sealed class TenantWorkload(World world) : Workload(world)
         var config = StreamOf(Stream, Tenant.MostStreamBytes / 4);
         (config["subjects"], config["duplicate_window"]) = (new JsonArray("tenant.>"), JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)));
         await _owner.CreateStreamAsync(config);
+        await CheckLimitsAsync();
     }
 
     public override Task RunAsync() => Task.WhenAll(PublishAsync(Account.Owner), PublishAsync(_tenant.Slow), TrespassAsync(), ExpandAsync());
@@ -126,33 +127,58 @@ public sealed class TenantWorkload(World world) : Workload(world)
             var (name, kind) = ($"MORE{++_names}", Random.Next(8));
             await (kind switch
             {
-                0 => Task.WhenAll(Enumerable.Range(0, 3).Select(number => CreateAsync(StreamOf($"{name}-{number}", 1 << 16)))),
-                1 => Task.WhenAll(Enumerable.Range(0, 3).Select(number => CreateConsumerAsync($"{name}-{number}", Tenant.MostPending))),
-                2 => ForbidAsync("max_bytes_required", CreateAsync(StreamOf(name, bytes: null))),
-                3 => ForbidAsync("disk_max_stream_bytes", CreateAsync(StreamOf(name, Tenant.MostStreamBytes + 1).Merge(new() { ["num_replicas"] = 1 }))),
-                4 => ForbidAsync("mem_max_stream_bytes", CreateAsync(StreamOf(name, Tenant.MostMemoryStreamBytes + 1, "memory"))),
-                5 => ForbidAsync("max_file", CreateAsync(StreamOf(name, Tenant.MostStreamBytes))),
-                6 => ForbidAsync("max_mem", CreateAsync(StreamOf(name, Tenant.MostMemoryStreamBytes, "memory"))),
-                _ => ForbidAsync("max_ack_pending", CreateConsumerAsync(name, Tenant.MostPending + 1)),
+                0 => Task.WhenAll(Enumerable.Range(0, 3).Select(number => AskAsync(Creation(StreamOf($"{name}-{number}", 1 << 16))))),
+                1 => Task.WhenAll(Enumerable.Range(0, 3).Select(number => AskAsync(ConsumerCreation($"{name}-{number}", Tenant.MostPending)))),
+                _ => ForbidAsync(Random.Pick(Excesses(name))),
             });
         }
     }
 
-    private Task<ApiAnswer> CreateAsync(JsonObject config) => _owner.CallAsync($"STREAM.CREATE.{config["name"]}", config);
+    private static Request Creation(JsonObject config) => new($"STREAM.CREATE.{config["name"]}", config);
 
-    private Task<ApiAnswer> CreateConsumerAsync(string name, int pending) => _owner.CallAsync($"CONSUMER.CREATE.{Stream}.{name}", new JsonObject
+    private static Request ConsumerCreation(string name, int pending) => new($"CONSUMER.CREATE.{Stream}.{name}", new JsonObject
     {
         ["stream_name"] = Stream,
         ["config"] = new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit", ["max_ack_pending"] = pending },
     });
 
-    private async Task ForbidAsync(string limit, Task<ApiAnswer> request)
+    private Task<ApiAnswer> AskAsync(Request request) => _owner.CallAsync(request.Subject, request.Body);
+
+    /// <summary>Requests that a limit forbids at any time. The tenant's own stream has reserved a part of <c>max_file</c>.</summary>
+    private Excess[] Excesses(string name) =>
+    [
+        new("max_bytes_required", 10113, Creation(StreamOf(name, bytes: null))),
+        new("disk_max_stream_bytes", 10122, Creation(StreamOf(name, Tenant.MostStreamBytes + 1))),
+        new("mem_max_stream_bytes", 10122, Creation(StreamOf(name, Tenant.MostMemoryStreamBytes + 1, "memory"))),
+        new("max_file", 10047, Creation(StreamOf(name, Tenant.MostStreamBytes))),
+        new("max_ack_pending", 10121, ConsumerCreation(name, Tenant.MostPending + 1)),
+    ];
+
+    /// <summary>Requires the error of each limit, while no fault and no full count of streams can give another.</summary>
+    private async Task CheckLimitsAsync()
     {
-        var answer = await request;
-        Ledger.Count($"tenants: against {limit}, error {answer.Error}");
-        if (answer.IsSuccess)
+        const string Filler = "FILLER";
+        await _owner.CreateStreamAsync(StreamOf(Filler, Tenant.MostMemoryStreamBytes, "memory"));
+        foreach (var excess in Excesses("EXCESS").Append(new("max_mem", 10028, Creation(StreamOf("EXCESS", Tenant.MostMemoryStreamBytes, "memory")))))
         {
-            Ledger.Report($"tenant: gets what {limit} forbids", $"{answer}");
+            // While the servers come up, one of them may not know the new stream yet.
+            var answer = await _owner.InsistAsync(excess.Request.Subject, excess.Request.Body, static answer => answer.Error == ApiAnswer.StreamNotFound);
+            Ledger.Count($"tenants: against {excess.Limit} before the faults, error {answer.Error}");
+            if (answer.Error != excess.Error)
+            {
+                Ledger.Report($"tenant: is not refused with the error of {excess.Limit}", $"{answer}");
+            }
+        }
+
+        await _owner.InsistAsync($"STREAM.DELETE.{Filler}");
+    }
+
+    /// <summary>Under faults any error will do.</summary>
+    private async Task ForbidAsync(Excess excess)
+    {
+        if (await AskAsync(excess.Request) is { IsSuccess: true } answer)
+        {
+            Ledger.Report($"tenant: gets what {excess.Limit} forbids", $"{answer}");
         }
     }
 
@@ -188,4 +214,9 @@ public sealed class TenantWorkload(World world) : Workload(world)
 
         await publisher.Nats.CloseAsync();
     }
+
+    private sealed record Request(string Subject, JsonObject Body);
+
+    /// <summary>A request beyond a limit, with the <c>err_code</c> of its refusal.</summary>
+    private sealed record Excess(string Limit, int Error, Request Request);
 }

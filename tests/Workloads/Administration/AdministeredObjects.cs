@@ -49,6 +49,19 @@ internal sealed class AdministeredObjects
         }
     }
 
+    public async Task RequireWriteAsync(Random random)
+    {
+        var before = _objects.Count;
+        if (!await _world.EventuallyAsync(async () =>
+        {
+            await PutAsync(random);
+            return _objects.Count > before;
+        }))
+        {
+            _world.Ledger.Report("administered object: is never stored after the faults", $"{_stream.Name} at {_stream.Site}");
+        }
+    }
+
     public Task AuditAsync() => CheckAsync(_objects);
 
     private async Task CheckAsync(List<(string Name, byte[] Content)> objects)

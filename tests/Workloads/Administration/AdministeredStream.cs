@@ -75,14 +75,25 @@ internal sealed class AdministeredStream(Workload workload, AdminClient admin, D
     {
         for (var (number, count) = (0, random.Next(3, 12)); number < count; number++)
         {
-            var size = number == 0 && random.Chance(0.25) ? random.Next(250_000, 600_000) : random.Size(1, 2000);
-            var message = World.Ledger.Issue(stream.Owner.Name, stream.Account, $"{stream.Root}.{random.Next(3)}", size);
-            _stored.Expect(message);
-            if (await stream.Owner.PublishAsync(message, tries: 1) is { IsSuccess: true } ack)
-            {
-                _acknowledged.Add((message, (long)ack["seq"]!));
-            }
+            await PublishOneAsync(random, number == 0 && random.Chance(0.25) ? random.Next(250_000, 600_000) : random.Size(1, 2000));
         }
+
+        if (_acknowledged.Count == 0 && !World.IsStorming)
+        {
+            await workload.RequireWriteAsync(_stored.Kind, () => PublishOneAsync(random, size: 100));
+        }
+    }
+
+    private async Task<Message> PublishOneAsync(Random random, int size)
+    {
+        var message = World.Ledger.Issue(stream.Owner.Name, stream.Account, $"{stream.Root}.{random.Next(3)}", size);
+        _stored.Expect(message);
+        if (await stream.Owner.PublishAsync(message, tries: 1) is { IsSuccess: true } ack)
+        {
+            _acknowledged.Add((message, (long)ack["seq"]!));
+        }
+
+        return message;
     }
 
     private async Task SteerConsumerAsync()

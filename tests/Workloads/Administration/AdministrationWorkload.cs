@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.Http;
+using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Ledgers;
 using Bayou.Workloads.Streams;
 
@@ -33,19 +34,19 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
         // An account's own users may work on its streams too.
         var keeper = new AdminClient(Connect(_home.Site, Random.Pick(World.System, _home.Account).Owner, "keeper"));
         return Task.WhenAll(
-            RepeatAsync(5, "works on a new stream", random =>
-            {
-                _streams.Add(new AdministeredStream(this, keeper, new DrawnStream(this, $"ADMIN{_streams.Count + 1}", _home)));
-                return _streams[^1].LiveAsync(random);
-            }),
+            RepeatAsync(5, "works on a new stream", random => WorkOnStreamAsync(keeper, random)),
             RepeatAsync(1, "changes a key", _bucket.ChangeAsync),
             RepeatAsync(8, "stores an object", _objects.PutAsync),
-
-            // The server creates no channel of another account for an operator.
-            _home.Account.IsGlobal ? RepeatAsync(6, "works on a new channel", WorkOnChannelAsync) : Task.CompletedTask);
+            RepeatAsync(6, "works on a new channel", WorkOnChannelAsync));
     }
 
-    public override Task SettleAsync() => Task.WhenAll([_bucket.AuditAsync(), _objects.AuditAsync(), .. _streams.Select(static stream => stream.AuditAsync())]);
+    public override async Task SettleAsync()
+    {
+        // Under faults any write may fail. Now one of each kind must succeed.
+        await Task.WhenAll(
+            WorkOnStreamAsync(_admin, Random), _bucket.RequireWritesAsync(Random), _objects.RequireWriteAsync(Random), WorkOnChannelAsync(Random));
+        await Task.WhenAll([_bucket.AuditAsync(), _objects.AuditAsync(), .. _streams.Select(static stream => stream.AuditAsync())]);
+    }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) =>
         Task.WhenAll([_bucket.CheckRestoredAsync(backup), .. _streams.Select(stream => stream.CheckRestoredAsync(backup))]);
@@ -62,26 +63,30 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
         }
     }
 
+    private Task WorkOnStreamAsync(AdminClient admin, Random random)
+    {
+        _streams.Add(new AdministeredStream(this, admin, new DrawnStream(this, $"ADMIN{_streams.Count + 1}", _home)));
+        return _streams[^1].LiveAsync(random);
+    }
+
     /// <summary>Creates a channel, publishes, removes some of the messages, reads the others, and deletes it.</summary>
     private async Task WorkOnChannelAsync(Random random)
     {
-        var (name, sequences) = ($"desk.{++_channels}", new OrderedDictionary<Message, long>());
+        var (name, sequences) = (_home.Account.Qualify($"desk.{++_channels}"), new OrderedDictionary<Message, long>());
         var stored = Ledger.Open("administered channel", name, _home.Account, Promise.OnceInOrder);
         await _admin.ActAsync("channels.create", new JsonObject { ["channel"] = name });
         for (var left = random.Next(3, 10); left > 0; left--)
         {
-            var message = Ledger.Issue(_admin.Nats.Name, _home.Account, name, random.Size(1, 200));
-            stored.Expect(message);
-            var body = new JsonObject { ["channel"] = name, ["text"] = Encoding.UTF8.GetString(message.Payload) };
-            if (await _admin.TryAsync("channels.publish", body) is { Status: HttpAnswer.Ok } answer)
-            {
-                message.Acknowledge($"{answer}");
-                sequences[message] = (long)answer.ReadJson()!["effect"]!["last_seq"]!;
-            }
+            await PublishAsync();
+        }
+
+        if (sequences.Count == 0 && !World.IsStorming)
+        {
+            await this.RequireWriteAsync(stored.Kind, PublishAsync);
         }
 
         var removed = sequences.Count == 0 ? [] : await RemoveAsync(name, sequences, stored, random);
-        foreach (var shown in (await _admin.ReadAsync("messages", $"channel={name}&limit=20"))["messages"]!.AsArray())
+        foreach (var shown in (await _admin.ReadAsync("messages", $"channel={Uri.EscapeDataString(name)}&limit=100"))["messages"]!.AsArray())
         {
             if (stored.Receive(Encoding.UTF8.GetBytes((string)shown!["text"]!), $"at sequence {shown["sequence"]}") is { } message && removed.Contains(message))
             {
@@ -91,6 +96,20 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
 
         stored.Close();
         await _admin.DeleteAsync("channels.delete", new JsonObject { ["channel"] = name, ["force"] = true });
+
+        async Task<Message> PublishAsync()
+        {
+            var message = Ledger.Issue(_admin.Nats.Name, _home.Account, name, random.Size(1, 200));
+            stored.Expect(message);
+            var body = new JsonObject { ["channel"] = name, ["text"] = Encoding.UTF8.GetString(message.Payload) };
+            if (await _admin.TryAsync("channels.publish", body) is { Status: HttpAnswer.Ok } answer)
+            {
+                message.Acknowledge($"{answer}");
+                sequences[message] = (long)answer.ReadJson()!["effect"]!["last_seq"]!;
+            }
+
+            return message;
+        }
     }
 
     /// <summary>Returns the messages that must be gone.</summary>
@@ -99,8 +118,8 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
         var (deleted, before) = (random.Pick(sequences.Keys), random.Pick(sequences.Values));
         var removed = sequences.Keys.Where(message => sequences[message] < before).ToList();
         removed.Append(deleted).ToList().ForEach(message => stored.Excuse(message, "the operator removes it"));
-        var answer = await _admin.TryAsync("channels.delete_message", new JsonObject { ["channel"] = name, ["sequence"] = sequences[deleted] });
+        await _admin.DeleteAsync("channels.delete_message", new JsonObject { ["channel"] = name, ["sequence"] = sequences[deleted] });
         await _admin.ActAsync("channels.purge", new JsonObject { ["channel"] = name, ["before"] = before });
-        return answer is { Status: HttpAnswer.Ok } ? [deleted, .. removed] : removed;
+        return [deleted, .. removed];
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Administration;
+using Bayou.Workloads.Clients.Http;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Clients.Stan;
 using Bayou.Workloads.Ledgers;
@@ -70,10 +71,32 @@ public sealed class MigrationWorkload(World world) : Workload(world)
 
     public override Task RunAsync() => Task.WhenAll(ProduceAsync(), MoveProducerAsync(), MoveConsumerAsync());
 
-    public override Task SettleAsync() => Owner.ReadIntoAsync(Channel, _stored);
+    public override async Task SettleAsync()
+    {
+        if (!_hasProducerMoved)
+        {
+            await CaptureAsync();
+        }
+
+        await this.RequireWriteAsync(_stored.Kind, async () =>
+        {
+            var message = Issue(Owner.Name);
+            await Owner.PublishAsync(message, tries: 1);
+            return message;
+        });
+        await Owner.ReadIntoAsync(Channel, _stored);
+    }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) =>
         _stream.InBackupAsync(backup, auditor => auditor.ReadIntoAsync(Channel, _stored.InBackup(backup)));
+
+    private Message Issue(string publisher)
+    {
+        var message = Ledger.Issue(publisher, Account, Channel, Random.Size(1, 1000));
+        _stored.Expect(message);
+        _read.Expect(message);
+        return message;
+    }
 
     private async Task ProduceAsync()
     {
@@ -81,9 +104,7 @@ public sealed class MigrationWorkload(World world) : Workload(world)
         while (await PauseAsync(0.4))
         {
             var session = _hasProducerMoved ? null : await old.OpenAsync();
-            var message = Ledger.Issue(old.Id, Account, Channel, Random.Size(1, 1000));
-            _stored.Expect(message);
-            _read.Expect(message);
+            var message = Issue(old.Id);
             if (session is null)
             {
                 await publisher.PublishAsync(message, tries: 1);
@@ -101,11 +122,16 @@ public sealed class MigrationWorkload(World world) : Workload(world)
 
     private async Task MoveProducerAsync()
     {
-        if (!await PauseAsync(10) || !Step("moves the producer"))
+        if (await PauseAsync(10) && Step("moves the producer"))
         {
-            return;
+            await CaptureAsync();
+            _hasProducerMoved = true;
         }
+    }
 
+    /// <summary>Lets the channel take the publishes of JetStream.</summary>
+    private async Task CaptureAsync()
+    {
         if (!_isBornAsStream)
         {
             var config = (await Owner.RequireAsync($"STREAM.INFO.{Channel}"))["config"]!.DeepClone().AsObject();
@@ -117,8 +143,6 @@ public sealed class MigrationWorkload(World world) : Workload(world)
             config.Block("metadata")["bayou.capture"] = "on";
             await Owner.RequireAsync($"STREAM.UPDATE.{Channel}", config);
         }
-
-        _hasProducerMoved = true;
     }
 
     private async Task MoveConsumerAsync()
@@ -140,6 +164,7 @@ public sealed class MigrationWorkload(World world) : Workload(world)
 
     private async Task TakeOverAsync()
     {
+        var (begun, before) = (World.Now, await ReadAcknowledgedAsync());
         await Owner.CreateConsumerAsync(Channel, new JsonObject
         {
             ["durable_name"] = Durable,
@@ -148,19 +173,36 @@ public sealed class MigrationWorkload(World world) : Workload(world)
             ["metadata"] = new JsonObject { ["bayou.takes_over"] = $"{ClientId}/{Durable}" },
         });
         Ledger.Count("migrations: consumers moved");
-        Detach(ConsumeAsync());
+
+        // A fault may take back acks that were shown, and a late ack may come after the takeover.
+        var after = await ReadAcknowledgedAsync();
+        var acknowledged = _stream.IsCalmSince(begun) ? Math.Min(before, after) : 0;
+        Ledger.Count("migrations: acks that the new consumer must keep", acknowledged);
+        Detach(ConsumeAsync(acknowledged));
         await _admin.DeleteAsync(
             "channels.delete_durable",
             new JsonObject { ["channel"] = Account.Qualify(Channel), ["durable_name"] = Durable, ["client_id"] = ClientId, ["force"] = true });
     }
 
-    private async Task ConsumeAsync()
+    /// <summary>The sequence up to which the server shows the old durable as acknowledged; 0 if it shows none.</summary>
+    private async Task<long> ReadAcknowledgedAsync()
+    {
+        var page = await _admin.AskAsync("subscriptions", $"channel={Uri.EscapeDataString(Account.Qualify(Channel))}");
+        var rows = page is { Status: HttpAnswer.Ok } ? page.ReadJson()!["subscriptions"]!.AsArray() : [];
+        return (long?)rows.FirstOrDefault(static row => (string?)row!["durable_name"] == Durable && (long)row["pending"]! == 0)?["last_sent"] ?? 0;
+    }
+
+    private async Task ConsumeAsync(long acknowledged)
     {
         while (!World.Ended.IsCancellationRequested)
         {
             await Owner.PullAsync(Channel, Durable, batch: 10, seconds: 3, delivery =>
             {
-                _read.Receive(delivery.Payload, $"{delivery}");
+                if (_read.Receive(delivery.Payload, $"{delivery}") is { } message && delivery.Sequence <= acknowledged)
+                {
+                    _read.Report("gets what the old durable has acknowledged", message);
+                }
+
                 Owner.Answer(delivery);
             });
         }

@@ -83,8 +83,8 @@ public sealed class Inbox
     }
 
     /// <summary>
-    /// The standard keeps the order of one device's messages with the same topic and QoS. That ends at the line to another site: each server has its own line,
-    /// so the messages of a device that has changed its server can overtake each other.
+    /// The standard keeps the order of one device's messages with the same topic and QoS. The manual ends its promises at the line to another site,
+    /// so the messages from there have no order here, whether or not their device has changed its server.
     /// </summary>
     private string OrderKeyOf(Message message) => _fleet[message] is { Connection: not null } post && post.Site == Devices[0].Site
         ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"

@@ -59,14 +59,21 @@ public sealed class BrowsersWorkload(World world) : EventLogWorkload(world)
 
         if (_users.GetValueOrDefault(Account) is { } user)
         {
-            var plain = Connect(Site, user, "plain");
-            if (await plain.WaitConnectedAsync(TimeSpan.FromSeconds(1)))
-            {
-                Ledger.Report("websocket: a user of WebSocket alone gets in without it", $"{user.User} at {plain.Server}");
-            }
-
-            await plain.CloseAsync();
+            await KeepOutAsync(user, "plain", "a user of WebSocket alone gets in without it");
+            var mistyped = new Login(Account, entry: null) { WebSocketHeaders = $"Origin: {Origin}\r\nCookie: who={user.User}; word=not-{user.Password}\r\n" };
+            await KeepOutAsync(mistyped, "mistyped", "a cookie with a wrong password gets in");
         }
+    }
+
+    private async Task KeepOutAsync(Login login, string role, string anomaly)
+    {
+        var client = Connect(Site, login, role);
+        if (await client.WaitConnectedAsync(TimeSpan.FromSeconds(1)))
+        {
+            Ledger.Report($"websocket: {anomaly}", $"{client.Name} of {Account} at {client.Server}");
+        }
+
+        await client.CloseAsync();
     }
 
     /// <summary>Returns the status of a handshake; 0 without an answer.</summary>
