@@ -20,7 +20,7 @@ public sealed partial class Usage
 
     public void NotePublish(string subject, ReadOnlySpan<byte> payload)
     {
-        if (subject.StartsWith("_STAN.", StringComparison.Ordinal))
+        if (subject.StartsWith("_STAN.", StringComparison.Ordinal) || subject.StartsWith("$SYS.REQ.", StringComparison.Ordinal))
         {
             Used.Add($"subject {subject}");
         }

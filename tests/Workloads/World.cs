@@ -139,7 +139,7 @@ public sealed class World
 
     /// <summary>
     /// Ends the world at once, for a fault that breaks the promises of all workloads and would never come to rest. Only the findings from before
-    /// <paramref name="since"/> stay beside it.
+    /// <paramref name="since"/> stay beside it, and those of servers that end and of messages in another account.
     /// </summary>
     public void Abandon(string symptom, string details, TimeSpan since, Message? message = null)
     {

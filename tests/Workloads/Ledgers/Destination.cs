@@ -84,7 +84,7 @@ public sealed class Destination
         if (!_claims.TryGetValue(message, out var claim))
         {
             var isOfAccount = message.Account == _account || message.SharedWith.Contains(_account);
-            Report(isOfAccount ? "gets what is not its own" : "gets another account's message", message);
+            Report(isOfAccount ? "gets what is not its own" : Ledger.OfAnotherAccount, message);
             return null;
         }
 

@@ -7,6 +7,9 @@ namespace Bayou.Workloads.Ledgers;
 /// <summary>All messages of a world, the destinations that they are owed to, and the promises that were broken.</summary>
 public sealed class Ledger
 {
+    internal const string ServerEnds = "server: ends by itself";
+    internal const string OfAnotherAccount = "gets another account's message";
+
     private readonly World _world;
     private readonly List<Message> _messages = [];
     private readonly List<Destination> _open = [];
@@ -73,12 +76,12 @@ public sealed class Ledger
 
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);
 
-    /// <summary>Notes a finding in place of all that were found since its fault began, which may be its consequences.</summary>
+    /// <summary>Notes a finding in place of those since its fault began that may be its consequences.</summary>
     internal void ReportLast(string symptom, string details, TimeSpan since, Message? message)
     {
         if (!_isFinal)
         {
-            _findings.RemoveAll(finding => finding.FoundAt >= since);
+            _findings.RemoveAll(finding => finding.FoundAt >= since && !IsNeverExcused(finding));
             Report(symptom, details, message);
             _isFinal = true;
         }
@@ -91,4 +94,8 @@ public sealed class Ledger
         _open.ForEach(static destination => destination.Close());
         _open.Clear();
     }
+
+    /// <summary>No fault explains a server that ends, or a message that crosses into another account.</summary>
+    private static bool IsNeverExcused(Finding finding) =>
+        finding.Symptom.StartsWith(ServerEnds, StringComparison.Ordinal) || finding.Symptom.Contains(OfAnotherAccount, StringComparison.Ordinal);
 }

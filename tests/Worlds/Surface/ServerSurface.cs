@@ -18,8 +18,8 @@ internal static class ServerSurface
 
     public static List<SurfaceItem> Read() =>
     [
-        .. Settings(RootSchema.Root, "").Concat(MetadataKeys()).Concat(ApiSubjects()).Concat(Headers()).Concat(Packets()).Concat(Operations())
-            .DistinctBy(static item => item.Name).OrderBy(static item => item.Name, StringComparer.Ordinal),
+        .. Settings(RootSchema.Root, "").Concat(MetadataKeys()).Concat(ApiSubjects()).Concat(SystemSubjects()).Concat(Headers()).Concat(Packets())
+            .Concat(Operations()).DistinctBy(static item => item.Name).OrderBy(static item => item.Name, StringComparer.Ordinal),
     ];
 
     /// <summary>The setting that a path of keys names: without aliases, and without the names of accounts or channels between its keys.</summary>
@@ -54,6 +54,21 @@ internal static class ServerSurface
         from words in Find(@"\n +\[(""[A-Z_]+""(?:, ""[A-Z_]+"")*)[^\]\n]*\] =>", "Gateway/JetStream/Protocol/ApiSubject.cs", "Gateway/JetStream/Api")
         let subject = $"$JS.API.{words.Replace("\"", "", StringComparison.Ordinal).Replace(", ", ".", StringComparison.Ordinal)}"
         select new SurfaceItem($"subject {subject}", $@"^subject {Regex.Escape(subject)}(\.|$)");
+
+    /// <summary>In these names <c>*</c> stands for a server, an account or <c>PING</c>.</summary>
+    private static IEnumerable<SurfaceItem> SystemSubjects() =>
+        from subject in SystemPages("AnswerAsync(string subject,").Concat(SystemPages("BuildAsync(string page,")).Select(static page => $"SERVER.*.{page}")
+            .Concat(SystemPages("AnswerAsync(string account,").Select(static page => $"ACCOUNT.*.{page}"))
+            .Concat(Find(@"Requests \+ ""([A-Z]+)""", "Gateway/Nats/SystemServices/Claims").Select(static request => $"CLAIMS.{request}"))
+            .Concat(Find(@"""\$SYS\.REQ\.([A-Z.*]+[A-Z])""", "Gateway/Nats"))
+        let name = $"subject $SYS.REQ.{subject}"
+        select new SurfaceItem(name, $"^{Regex.Escape(name).Replace(@"\*", "[^.]+", StringComparison.Ordinal)}$");
+
+    /// <summary>The words in capitals that a method of the system service tells apart.</summary>
+    private static IEnumerable<string> SystemPages(string signature) =>
+        from body in Find($@"(?s){Regex.Escape(signature)}(.*?)\n    \}}", "Gateway/Nats/SystemServices/Monitoring/SystemService.cs")
+        from match in Regex.Matches(body, @"""([A-Z]+)""", RegexOptions.None, Regex.InfiniteMatchTimeout)
+        select match.Groups[1].Value;
 
     private static IEnumerable<SurfaceItem> Headers() =>
         Find(@"""((?:Nats|Bayou|Nmqtt|KV)(?:-[A-Za-z]+)+)[:""]", "Gateway", "Grains", "Grains.Interfaces", "Grains.Shared")

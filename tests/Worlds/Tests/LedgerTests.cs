@@ -115,6 +115,19 @@ public sealed class LedgerTests : IDisposable
     }
 
     [Fact]
+    public void AbandonedWorld_KeepsServersThatEndAndMessagesOfOtherAccounts()
+    {
+        var queue = Open(Promise.Once);
+        queue.Receive(_world.Ledger.Issue("p", _account, "other").Payload, "");
+        queue.Receive(_world.Ledger.Issue("p", new Account("B"), "jobs").Payload, "");
+        _world.Ledger.Report("server: ends by itself, IOException", "");
+
+        _world.Abandon("circles", "", since: TimeSpan.Zero);
+
+        Assert.Equal(["queue: gets another account's message", "server: ends by itself, IOException", "circles"], Symptoms);
+    }
+
+    [Fact]
     public void Backup_OwesWhatWasAcknowledgedBeforeItAndUnfinishedAfterIt()
     {
         var queue = Open(Promise.Once);
