@@ -11,6 +11,7 @@ internal sealed class Conversation(NatsConnection connection) : IAsyncDisposable
 {
     private readonly Channel<JsonObject> _answers = Channel.CreateUnbounded<JsonObject>();
     private readonly Dictionary<string, NatsSubscription> _subscriptions = new(StringComparer.Ordinal);
+    private string? _inboxPrefix;
 
     public NatsConnection Connection => connection;
 
@@ -30,7 +31,7 @@ internal sealed class Conversation(NatsConnection connection) : IAsyncDisposable
                 connection.Unsubscribe(_subscriptions[request.Subject]);
                 break;
             default:
-                var (inbox, body) = (Subscribe(UniqueName.Inbox(), InboxOf(step)).Subject, Encoding.UTF8.GetBytes(request.Body));
+                var (inbox, body) = (Subscribe(NewInbox(), InboxOf(step)).Subject, Encoding.UTF8.GetBytes(request.Body));
                 connection.Send(request.Headers.Length == 0
                     ? Operations.Publish(request.Subject, inbox, body)
                     : Operations.PublishWithHeaders($"{request.Subject} {inbox}", $"NATS/1.0\r\n{request.Headers}\r\n", body));
@@ -72,6 +73,21 @@ internal sealed class Conversation(NatsConnection connection) : IAsyncDisposable
                 await AskAsync($"STREAM.DELETE.{stream}");
             }
         }
+    }
+
+    /// <summary>
+    /// All inboxes lie below one wildcard, as those of clients do. Without it, a pull could reach another server before the news of its inbox, and would not
+    /// count as waiting there for a moment.
+    /// </summary>
+    private string NewInbox()
+    {
+        if (_inboxPrefix is null)
+        {
+            _inboxPrefix = UniqueName.Inbox();
+            connection.Subscribe($"{_inboxPrefix}.>", static _ => { });
+        }
+
+        return $"{_inboxPrefix}.{UniqueName.Inbox()}";
     }
 
     private NatsSubscription Subscribe(string subject, string name) =>
