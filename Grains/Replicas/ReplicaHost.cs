@@ -6,7 +6,6 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Bayou.Records.Jobs;

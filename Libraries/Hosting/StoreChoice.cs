@@ -25,7 +25,7 @@ internal static class StoreChoice
         }
 
         var (named, former) = (Path.GetFullPath(options.Streaming.Directory), Path.GetFullPath(formerPath));
-        if (Directory.Exists(named) && RealPathOf(named) == RealPathOf(former))
+        if (HasStore(named) && RealPathOf(named) == RealPathOf(former))
         {
             return loaded;
         }

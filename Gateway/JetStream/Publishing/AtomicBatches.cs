@@ -6,7 +6,6 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;

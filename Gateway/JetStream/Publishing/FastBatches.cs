@@ -3,7 +3,6 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;

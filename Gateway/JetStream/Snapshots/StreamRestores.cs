@@ -6,7 +6,6 @@ using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Loading;
 using Bayou.Records;

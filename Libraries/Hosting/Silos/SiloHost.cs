@@ -3,7 +3,6 @@ using Bayou.Grains.Placement;
 using Bayou.Grains.Sessions;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Hosting.Configuration;
-using Bayou.Replication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
