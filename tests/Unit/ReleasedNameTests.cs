@@ -1,5 +1,6 @@
 using System.Reflection;
 using Bayou.Grains.Sessions;
+using Bayou.Records.Jobs;
 using Xunit;
 
 namespace Bayou.Unit;
@@ -17,10 +18,16 @@ public sealed class ReleasedNameTests
     [Fact]
     public void GrainTypes_DoNotDependOnTheNamesOfClasses() => Assert.Equal(
         [
-            "channel", "claims", "client", "connid", "directory", "encryption", "gatewayregistry", "monitoring", "moves", "page", "silo", "streams",
-            "subscription",
+            "backup", "channel", "claims", "client", "connid", "directory", "encryption", "gatewayregistry", "monitoring", "moves", "page", "silo",
+            "streams", "subscription",
         ],
         GrainClasses.Select(static grain => grain.GetCustomAttribute<GrainTypeAttribute>()?.GetGrainType(null!, grain).ToString()).Order());
+
+    /// <summary>Alerts and scripts select by these names.</summary>
+    [Fact]
+    public void KindsOfJobs_KeepTheirNames() => Assert.Equal(
+        ["channel_migration", "mirror", "move", "outbox", "source", "stream_migration"],
+        Enum.GetValues<JobKind>().Select(StandingJobs.NameOf).Order(StringComparer.Ordinal));
 
     [Fact]
     public void States_KeepTheirPlaces() => Assert.Equal(

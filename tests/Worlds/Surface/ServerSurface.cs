@@ -67,8 +67,8 @@ internal static class ServerSurface
     /// <summary>The words in capitals that a method of the system service tells apart.</summary>
     private static IEnumerable<string> SystemPages(string signature) =>
         from body in Find($@"(?s){Regex.Escape(signature)}(.*?)\n    \}}", "Gateway/Nats/SystemServices/Monitoring/SystemService.cs")
-        from match in Regex.Matches(body, @"""([A-Z]+)""", RegexOptions.None, Regex.InfiniteMatchTimeout)
-        select match.Groups[1].Value;
+        from match in Regex.Matches(body, @"""(?<page>[A-Z]+)""", RegexOptions.ExplicitCapture, Regex.InfiniteMatchTimeout)
+        select match.Groups["page"].Value;
 
     private static IEnumerable<SurfaceItem> Headers() =>
         Find(@"""((?:Nats|Bayou|Nmqtt|KV)(?:-[A-Za-z]+)+)[:""]", "Gateway", "Grains", "Grains.Interfaces", "Grains.Shared")
