@@ -15,6 +15,9 @@ internal sealed class Conversation(NatsConnection connection) : IAsyncDisposable
 
     public NatsConnection Connection => connection;
 
+    /// <summary>Whether <see cref="NextAsync"/> has a message now.</summary>
+    public bool HasAnswer => _answers.Reader.TryPeek(out _);
+
     public static string InboxOf(int step) => $"#{step:000}";
 
     /// <summary>Orders messages by their inboxes, between which no order is promised.</summary>

@@ -9,6 +9,7 @@ namespace Bayou.Fuzz.Answers;
 /// <summary>Sends the requests of a transcript to Bayou, and compares the answers. In a cluster streams get three replicas, and their leaders change.</summary>
 internal sealed class Player(Conversation conversation, Transcript transcript, RunPlan plan, Dice dice)
 {
+    private static readonly TimeSpan PullPatience = TimeSpan.FromSeconds(1);
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public Dictionary<string, int> Counts { get; } = new(StringComparer.Ordinal) { ["scripts"] = 1 };
@@ -73,6 +74,11 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
         var (request, expected, _) = transcript.Steps[step];
         await conversation.SendAsync(
             step, request with { Body = request.Body.Replace("\"num_replicas\":1", $"\"num_replicas\":{plan.Servers}", StringComparison.Ordinal) });
+        if (request.Kind == RequestKind.Open && expected.Count == 0)
+        {
+            await AwaitPullAsync(request.Subject.Replace($"{Request.Api}CONSUMER.MSG.NEXT.", "CONSUMER.INFO.", StringComparison.Ordinal));
+        }
+
         List<JsonObject> answers = [];
         while (await conversation.NextAsync(answers.Count < expected.Count ? plan.Timeout : TimeSpan.Zero) is { } answer)
         {
@@ -80,6 +86,25 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
         }
 
         return Conversation.Sort(answers);
+    }
+
+    /// <summary>
+    /// Waits until a pull that nats-server has left unanswered is settled: it is answered, or waits with nothing to get. Otherwise later steps could overtake
+    /// it. A consumer that holds its messages back shows neither, hence the limit.
+    /// </summary>
+    private async Task AwaitPullAsync(string info)
+    {
+        var clock = Stopwatch.StartNew();
+        while (!conversation.HasAnswer && clock.Elapsed < PullPatience)
+        {
+            var consumer = await conversation.AskAsync(info);
+            if (consumer["error"] is not null || ((int?)consumer["num_waiting"] > 0 && (long?)consumer["num_pending"] == 0))
+            {
+                return;
+            }
+
+            await Task.Delay(20);
+        }
     }
 
     private async Task ChangeLeaderAsync()
