@@ -58,7 +58,7 @@ public static class JetStreamServices
         var outboxes = new Outboxes(
             jetStream.Ready,
             jetStream.Find,
-            provider.GetRequiredService<HubLines>(),
+            provider.GetRequiredService<HubConnections>(),
             provider.GetRequiredService<CurrentSettings>(),
             new(provider.GetRequiredService<IGrainFactory>(), new StoredMessages(jetStream.Encryption), provider.GetRequiredService<TimeProvider>()),
             provider.GetRequiredService<StandingJobs>(),

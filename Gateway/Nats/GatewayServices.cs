@@ -164,7 +164,7 @@ public static class GatewayServices
     {
         services.TryAddSingleton<LeafDescription>();
         services.TryAddSingleton<LeafRegistry>();
-        services.TryAddSingleton(static provider => new HubLines(provider.GetRequiredService<LeafRegistry>()));
+        services.TryAddSingleton(static provider => new HubConnections(provider.GetRequiredService<LeafRegistry>()));
         services.TryAddSingleton<LeafServices>();
         services.TryAddSingleton<LeafAcceptor>();
         services.TryAddSingleton<LeafConnectionHandler>();

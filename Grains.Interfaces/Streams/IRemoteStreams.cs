@@ -15,7 +15,7 @@ public interface IRemoteStreams
     IExternalReader OpenExternal(StreamSettings stream, StreamSource origin);
 
     /// <summary>An account's streams on the server that this one is to replace, as a connection to that server shows them.</summary>
-    IOldAccount OpenOld(string account, INatsLine line);
+    IOldAccount OpenOld(string account, IRemoteConnection connection);
 
     /// <summary>Gives a stream that is moving in its subjects, limits and consumers. Returns the reason if it cannot; it may be repeated.</summary>
     Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun);
@@ -44,17 +44,17 @@ public interface IExternalReader : IAsyncDisposable
 }
 
 /// <summary>Core NATS, in one account of this server or on a connection to another.</summary>
-public interface INatsLine
+public interface IRemoteConnection
 {
     /// <summary>Subscribes until the result is disposed of. The handler may run on any thread, and must neither block nor throw.</summary>
-    Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler);
+    Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler);
 
     /// <summary>Publishes; false if it is certain that no subscriber gets the message.</summary>
     Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers);
 }
 
-/// <summary>A message of a <see cref="INatsLine"/>, with its header block as it was sent.</summary>
-public readonly record struct LineMessage(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload);
+/// <summary>A message of an <see cref="IRemoteConnection"/>, with its header block as it was sent.</summary>
+public readonly record struct ReceivedMessage(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload);
 
 /// <summary>Reads the streams that move here. Calls fail with an <see cref="IOException"/> if their server does not answer.</summary>
 public interface IOldStreams

@@ -354,12 +354,12 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <inheritdoc cref="MoveHold.BeginAsync"/>
     internal Task HoldAsync(ulong hold) => Hold.BeginAsync(hold);
 
-    /// <inheritdoc cref="ChannelMirroring.BeginAsync"/>
-    internal Task BeginMirrorAsync(ulong firstSequence) => Mirroring.BeginAsync(firstSequence);
+    /// <inheritdoc cref="ChannelCopying.BeginAsync"/>
+    internal Task BeginMirrorAsync(ulong firstSequence) => Copying.BeginAsync(firstSequence);
 
-    /// <inheritdoc cref="ChannelMirroring.CopyAsync"/>
-    internal Task CopyAsync(IEnumerable<RecordBatch> batches) => Mirroring.CopyAsync(batches);
+    /// <inheritdoc cref="ChannelCopying.CopyAsync"/>
+    internal Task CopyAsync(IEnumerable<RecordBatch> batches) => Copying.CopyAsync(batches);
 
-    /// <inheritdoc cref="ChannelMirroring.FinishPromotionAsync"/>
-    internal Task FinishPromotionAsync() => Mirroring.FinishPromotionAsync();
+    /// <inheritdoc cref="ChannelCopying.FinishPromotionAsync"/>
+    internal Task FinishPromotionAsync() => Copying.FinishPromotionAsync();
 }

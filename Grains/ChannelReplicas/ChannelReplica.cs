@@ -67,7 +67,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         Timers = new TimerTurns(this, services);
         Hold = new MoveHold(this);
         Gaps = new SequenceGaps(this, services, recovered);
-        Mirroring = new ChannelMirroring(this, _log, services);
+        Copying = new ChannelCopying(this, _log, services);
         Ending = new ChannelEnding(this, services);
 
         // After the parts, since the replica may restore the recovered state at once.
@@ -110,7 +110,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
 
     internal SequenceGaps Gaps { get; }
 
-    internal ChannelMirroring Mirroring { get; }
+    internal ChannelCopying Copying { get; }
 
     internal ChannelEnding Ending { get; }
 
@@ -206,7 +206,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
 
         if (hasArrived && IsLeading)
         {
-            _replica.Post(new WorkerAction(_ => Mirroring.EndIfPromoted()));
+            _replica.Post(new WorkerAction(_ => Copying.EndIfPromoted()));
             Resume();
         }
     }
@@ -333,7 +333,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         Compaction.ProposeIfDue();
         Removals.RemoveDone();
         Timers.RunIfDue();
-        Mirroring.EndIfPromoted();
+        Copying.EndIfPromoted();
         Publishes.ForgetSilentProducers();
     }
 
@@ -436,7 +436,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
                 break;
             case ChannelCommand.CommandOneofCase.BeginMirror:
             case ChannelCommand.CommandOneofCase.EndMirror:
-                Mirroring.OnStageChanged();
+                Copying.OnStageChanged();
                 NoteUse();
                 break;
             case ChannelCommand.CommandOneofCase.SetHold:

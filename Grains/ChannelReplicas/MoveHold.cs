@@ -34,7 +34,7 @@ internal sealed class MoveHold(ChannelReplica channel)
         {
             PublishProposal publish => (isHeld && !SequenceGaps.ArePlaceholders(publish.Header)) || MayOpenSoon(),
             RemovalProposal => isHeld && !channel.Gaps.AwaitsGap,
-            PurgeProposal or MirrorProposal => isHeld,
+            PurgeProposal or CopyProposal => isHeld,
             _ => false,
         };
         if (refuses)
@@ -65,7 +65,7 @@ internal sealed class MoveHold(ChannelReplica channel)
         var stream when stream.Allows(StreamUse.Load) => channel.Tail is not { IsMirror: true },
 
         // A stream that has just arrived has its own settings a moment before its log ceases to be a copy.
-        var stream => stream.Generation > 0 && channel.Mirroring.IsStillMirror,
+        var stream => stream.Generation > 0 && channel.Copying.IsStillMirror,
     };
 
     /// <summary>Begins or ends a hold. The leader's tail follows at once, so that no batch gets behind the entry.</summary>

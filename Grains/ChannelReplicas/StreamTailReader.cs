@@ -35,7 +35,7 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
     /// <summary>On the channel's worker: reads a stream without waking it; null unless this silo is sure to lead it and has nothing to finish first.</summary>
     public T? ReadSettled<T>(Func<ChannelStateMachine, StreamTail, T> read)
         where T : class =>
-        channel.HoldsLease && !channel.IsEnded && !channel.Mirroring.IsStillMirror && channel.Removals.IsIdle && Current is { } stream
+        channel.HoldsLease && !channel.IsEnded && !channel.Copying.IsStillMirror && channel.Removals.IsIdle && Current is { } stream
             ? read(channel.Machine, stream)
             : null;
 

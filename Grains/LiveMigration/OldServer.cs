@@ -38,7 +38,7 @@ public sealed class OldServer(StreamingOptions streaming, IRemoteStreams? remote
             try
             {
                 var link = await NatsLink.ConnectAsync(options.Servers[i], end, security);
-                return new OldConnection(link, remote!.OpenOld(account, new Line(link)));
+                return new OldConnection(link, remote!.OpenOld(account, new LinkConnection(link)));
             }
             catch (SourceException) when (i < options.Servers.Count - 1)
             {
@@ -47,9 +47,9 @@ public sealed class OldServer(StreamingOptions streaming, IRemoteStreams? remote
         }
     }
 
-    private sealed class Line(NatsLink link) : INatsLine
+    private sealed class LinkConnection(NatsLink link) : IRemoteConnection
     {
-        public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler) => link.ListenAsync(
+        public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler) => link.ListenAsync(
             subject, (shown, replyTo, headers, payload) => handler(new(Encoding.UTF8.GetBytes(shown), Encoding.UTF8.GetBytes(replyTo), headers, payload)));
 
         public async Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers)

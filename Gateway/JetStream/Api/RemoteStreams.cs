@@ -31,7 +31,7 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
         }
 
         var account = ChannelKey.Parse(stream.Name).Account;
-        var api = new RemoteApi(new AccountLine(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
+        var api = new RemoteApi(new AccountConnection(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
         var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
 
         // The subjects under which Bayou and nats-server announce the API of a domain.
@@ -40,8 +40,8 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
         return reader;
     }
 
-    public IOldAccount OpenOld(string account, INatsLine line) =>
-        new OldAccount(account, new RemoteApi(line, "$JS.API", "_INBOX", time), MovingTo(account), stored);
+    public IOldAccount OpenOld(string account, IRemoteConnection connection) =>
+        new OldAccount(account, new RemoteApi(connection, "$JS.API", "_INBOX", time), MovingTo(account), stored);
 
     public Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun) =>
         MovingTo(ChannelKey.Parse(stream.Name).Account).FinishAsync(AccountStreams.Shown(stream), handover, dryRun);

@@ -38,7 +38,7 @@ internal sealed class PushSession(RemoteApi api, string stream, RemoteConsumer c
     {
         var config = RemoteApi.Read<ConsumerConfig>(consumer.Config);
         var session = new PushSession(api, stream, consumer, config, new PushedMessages(consumer, config.AckPolicy, after, newest));
-        session._subscription = await api.Line.SubscribeAsync(subject, session.Pushed.Take);
+        session._subscription = await api.Connection.SubscribeAsync(subject, session.Pushed.Take);
         return session;
     }
 
@@ -50,7 +50,7 @@ internal sealed class PushSession(RemoteApi api, string stream, RemoteConsumer c
             var (isOver, answers) = (pushed.IsOver, pushed.Release(stored));
             foreach (var answer in answers)
             {
-                var isHeard = await api.Line.PublishAsync(answer.Subject, replyTo: null, [], answer.Headers);
+                var isHeard = await api.Connection.PublishAsync(answer.Subject, replyTo: null, [], answer.Headers);
                 IsUnheard = answer.IsOptional ? IsUnheard : !isHeard;
             }
 

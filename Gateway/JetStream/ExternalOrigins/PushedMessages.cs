@@ -66,7 +66,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
         }
     }
 
-    public void Take(LineMessage message)
+    public void Take(ReceivedMessage message)
     {
         lock (_gate)
         {
@@ -131,7 +131,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
         }
     }
 
-    private bool TryTakeDelivery(LineMessage delivery, in AckSubject ack)
+    private bool TryTakeDelivery(ReceivedMessage delivery, in AckSubject ack)
     {
         var numbers = ack.Numbers;
         if (numbers.ConsumerSequence != _number + 1 || numbers.StreamSequence is 0 or > StreamRules.MaxStartSequence)
@@ -157,7 +157,7 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
         return true;
     }
 
-    private bool TryTakeStatus(LineMessage status)
+    private bool TryTakeStatus(ReceivedMessage status)
     {
         if (!status.Headers.AsSpan().StartsWith("NATS/1.0 100"u8))
         {

@@ -10,22 +10,22 @@ using Bayou.Records.Retries;
 namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>A client of the API of another JetStream. Any thread.</summary>
-/// <param name="line">Carries requests and answers.</param>
+/// <param name="connection">Carries requests and answers.</param>
 /// <param name="prefix">Stands in for <c>$JS.API</c>.</param>
 /// <param name="inboxes">The prefix of the subjects for answers.</param>
 /// <param name="time">The clock for timeouts.</param>
-internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, TimeProvider time) : IAsyncDisposable
+internal sealed class RemoteApi(IRemoteConnection connection, string prefix, string inboxes, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>A clustered nats-server takes four seconds to find that a stream of a list does not answer.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly string _inbox = $"{inboxes}.{NewName()}.";
-    private readonly AwaitedReplies<string, LineMessage> _waiting = new();
+    private readonly AwaitedReplies<string, ReceivedMessage> _waiting = new();
     private readonly Lock _gate = new();
     private Task<IAsyncDisposable>? _subscription;
     private long _count;
 
-    public INatsLine Line => line;
+    public IRemoteConnection Connection => connection;
 
     public TimeProvider Time => time;
 
@@ -55,7 +55,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
         using var awaited = _waiting.Expect(inbox);
         try
         {
-            var isSent = await line.PublishAsync($"{prefix}.{request}", inbox, Encoding.UTF8.GetBytes(body), headers);
+            var isSent = await connection.PublishAsync($"{prefix}.{request}", inbox, Encoding.UTF8.GetBytes(body), headers);
             var answer = isSent ? await awaited.Reply.WaitAsync(Timeout, time, end) : default;
             return !isSent || HeaderBlock.HasStatus(answer.Headers) ? throw new UnansweredException($"no responders on {Show(request)}")
                 : ApiJson.TryRead<T>(answer.Payload, out var read) ? read
@@ -68,7 +68,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
     }
 
     /// <summary>Sends a request whose answer does not matter.</summary>
-    public Task TellAsync(string request) => line.PublishAsync($"{prefix}.{request}", NextInbox(), []);
+    public Task TellAsync(string request) => connection.PublishAsync($"{prefix}.{request}", NextInbox(), []);
 
     /// <summary>Creates a consumer, or changes it. The subjects are those that nats-server uses, so that the same permissions do.</summary>
     public Task<RemoteConsumer> PutConsumerAsync(string stream, ConsumerConfig config, CancellationToken end)
@@ -97,7 +97,7 @@ internal sealed class RemoteApi(INatsLine line, string prefix, string inboxes, T
     {
         lock (_gate)
         {
-            return _subscription ??= line.SubscribeAsync(_inbox + "*", answer => _waiting.Answer(Encoding.UTF8.GetString(answer.Subject), answer));
+            return _subscription ??= connection.SubscribeAsync(_inbox + "*", answer => _waiting.Answer(Encoding.UTF8.GetString(answer.Subject), answer));
         }
     }
 }

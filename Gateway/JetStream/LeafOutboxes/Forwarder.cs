@@ -26,7 +26,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     /// <summary>The hub is trusted to remember an id for this long. Its duplicate window is two minutes by default.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(20);
 
-    private readonly AccountLine _line = new(() => (outbox.Api.Router, outbox.Api.Replies));
+    private readonly AccountConnection _connection = new(() => (outbox.Api.Router, outbox.Api.Replies));
     private readonly HubAcks _acks = new(time);
 
     /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
@@ -38,13 +38,13 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
 
     /// <summary>Forwards until <paramref name="end"/> is cancelled.</summary>
     /// <exception cref="IOException">The outbox has been deleted.</exception>
-    public async Task RunAsync(HubLine hub, CancellationToken end)
+    public async Task RunAsync(HubConnection hub, CancellationToken end)
     {
-        await using var subscription = await _line.SubscribeAsync(_acks.Subjects, _acks.Take);
+        await using var subscription = await _connection.SubscribeAsync(_acks.Subjects, _acks.Take);
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
-        await using var api = new RemoteApi(_line, $"$JS.{hub.Domain}.API", "_INBOX", time);
+        await using var api = new RemoteApi(_connection, $"$JS.{hub.Domain}.API", "_INBOX", time);
         var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
         while (true)
         {
@@ -79,11 +79,11 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     }
 
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
-    private bool IsForgotten(HubLine hub) => hub.Domain.Length > 0 && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+    private bool IsForgotten(HubConnection hub) => hub.Domain.Length > 0 && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
 
     /// <summary>
     /// Looks for all messages that may have been sent, since the hub may have refused one and stored the next. Counts the first ones that it has. Stops after a
-    /// second, so that they are removed before the line breaks again.
+    /// second, so that they are removed before the connection breaks again.
     /// </summary>
     private async Task<(int StoredCount, string? Problem)> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
     {
@@ -127,7 +127,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     }
 
     /// <summary>Sends a burst, and counts its first messages that are stored. The problem is that of the next one.</summary>
-    private async Task<(int StoredCount, string? Problem)> SendAsync(HubLine hub, StoredMessage[] burst, CancellationToken end)
+    private async Task<(int StoredCount, string? Problem)> SendAsync(HubConnection hub, StoredMessage[] burst, CancellationToken end)
     {
         _sentSince = burst[0].Sequence > _lastSent ? time.GetTimestamp() : _sentSince;
         _acks.ForgetBefore(burst[0].Sequence);
@@ -157,7 +157,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             : (first, _acks.FindRefusal(burst[first].Sequence) is { } error ? $"the hub says: {error.Description}" : "no stream of the hub acknowledges it");
     }
 
-    private string? Send(HubLine hub, StoredMessage message)
+    private string? Send(HubConnection hub, StoredMessage message)
     {
         _lastSent = Math.Max(_lastSent, message.Sequence);
         return _acks.IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
@@ -170,7 +170,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     }
 
     /// <summary>Waits for the next acks; false if none comes. Waits again once the hub has read all messages, since the connection may be slow.</summary>
-    private async Task<bool> HearAsync(HubLine hub, CancellationToken end)
+    private async Task<bool> HearAsync(HubConnection hub, CancellationToken end)
     {
         if (await _acks.ReadAsync(AckWait, end))
         {

@@ -28,7 +28,7 @@ internal sealed class HubAcks(TimeProvider time)
     }
 
     /// <summary>Queues an answer, unless it comes from an ordinary subscriber. If too many wait it is dropped, and its message is sent again.</summary>
-    public void Take(LineMessage answer)
+    public void Take(ReceivedMessage answer)
     {
         if (answer.Subject.Length > _inbox.Length && Utf8Parser.TryParse(answer.Subject.AsSpan(_inbox.Length), out ulong sequence, out _)
             && ApiJson.TryRead<RemotePubAck>(answer.Payload, out var ack) && ack is { Stream.Length: > 0 } and ({ Error: not null } or { Seq: > 0 }))

@@ -24,7 +24,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 
     private int _lookupCount = 1;
 
-    /// <summary>Looks up the subjects of the first messages at once, as many as the line has brought back quickly.</summary>
+    /// <summary>Looks up the subjects of the first messages at once, as many as the connection has brought back quickly.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>
     public async Task PrepareAsync(IEnumerable<StoredMessage> messages, CancellationToken end)
     {

@@ -20,7 +20,7 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="application">Signals a stop early enough to end all calls, for which the silo would wait.</param>
 /// <param name="logger">The log.</param>
 internal sealed partial class Outboxes(
-    Task streamsKnown, Func<string, JetStreamApi> find, HubLines hubs, CurrentSettings settings, OutboxServices services, StandingJobs standing,
+    Task streamsKnown, Func<string, JetStreamApi> find, HubConnections hubs, CurrentSettings settings, OutboxServices services, StandingJobs standing,
     IHostApplicationLifetime application, ILogger<Outboxes> logger) : BackgroundService
 {
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -70,7 +70,7 @@ internal sealed partial class Outboxes(
 
     private void WarnIfLeft(LeafRemote remote)
     {
-        if (!Remotes.Any(now => HubLines.JobOf(now) == HubLines.JobOf(remote)))
+        if (!Remotes.Any(now => HubConnections.JobOf(now) == HubConnections.JobOf(remote)))
         {
             LogLeft(logger, remote.Forward!.Stream, remote.Account);
         }
@@ -86,8 +86,9 @@ internal sealed partial class Outboxes(
     private static partial void LogLeft(ILogger logger, string stream, string account);
 
     /// <summary>Opens the outbox of one remote, also after it was deleted, and forwards it over one connection after the other.</summary>
-    private sealed class OutboxJob(Outboxes owner, LeafRemote remote, TaskCompletionSource firstTry, JobSupervisor supervisor, HubLines hubs, ILogger logger)
-        : Job(HubLines.JobOf(remote), firstTry.Task, remote.ToString())
+    private sealed class OutboxJob(
+        Outboxes owner, LeafRemote remote, TaskCompletionSource firstTry, JobSupervisor supervisor, HubConnections hubs, ILogger logger)
+        : Job(HubConnections.JobOf(remote), firstTry.Task, remote.ToString())
     {
         private (Outbox Outbox, Forwarder Forwarder)? _open;
         private Task _hubsChanged = Task.CompletedTask;
@@ -151,7 +152,7 @@ internal sealed partial class Outboxes(
         }
 
         /// <summary>Forwards until the connection has ended, or another server has become the forwarder.</summary>
-        private async Task ForwardAsync(Forwarder forwarder, HubLine hub, CancellationToken end)
+        private async Task ForwardAsync(Forwarder forwarder, HubConnection hub, CancellationToken end)
         {
             using var turn = CancellationTokenSource.CreateLinkedTokenSource(end);
             var forwarding = forwarder.RunAsync(hub, turn.Token);

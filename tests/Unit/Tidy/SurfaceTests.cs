@@ -30,7 +30,7 @@ public sealed class SurfaceTests
         "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "SuperClusterMesh",
 
         // Store and forward.
-        "ForwardOptions", "HubLine", "HubLines", "LeafOptions", "LeafRemote", "UplinkOptions",
+        "ForwardOptions", "HubConnection", "HubConnections", "LeafOptions", "LeafRemote", "UplinkOptions",
 
         // Pages.
         "ClientList",

@@ -74,7 +74,7 @@ internal sealed partial class LeafRegistry
         }
     }
 
-    /// <inheritdoc cref="HubLines.Changed"/>
+    /// <inheritdoc cref="HubConnections.Changed"/>
     public Task HubsChanged => Volatile.Read(ref _hubsChanged).Task;
 
     /// <summary>

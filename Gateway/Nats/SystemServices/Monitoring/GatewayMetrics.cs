@@ -47,7 +47,7 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter(
             "bayou.gateway.leaves.forwarded", () => leaves?.Registry.ForwardedCount ?? 0, "{message}", "Messages of outboxes that a hub has stored.");
         meter.CreateObservableUpDownCounter(
-            "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(leaf => HubLines.FindProblem(leaf, jobs) is not null) ?? 0, "{remote}",
+            "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(leaf => HubConnections.FindProblem(leaf, jobs) is not null) ?? 0, "{remote}",
             "Remotes that are connected, but do not store the next message of their outbox.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",

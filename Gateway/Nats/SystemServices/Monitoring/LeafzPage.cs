@@ -17,7 +17,7 @@ internal sealed class LeafzPage(ServerIdentity identity, TimeProvider time, Stan
         LeafReport[] leaves =
         [
             .. (server?.Registry.Open ?? []).Where(leaf => account.Length == 0 || leaf.Account.Name == account).OrderBy(static leaf => leaf.Id.Value)
-                .Select(leaf => LeafReport.Of(leaf, now, withSubjects) with { ForwardError = HubLines.FindProblem(leaf, jobs) }),
+                .Select(leaf => LeafReport.Of(leaf, now, withSubjects) with { ForwardError = HubConnections.FindProblem(leaf, jobs) }),
         ];
         AbsentRemote[] absent =
         [

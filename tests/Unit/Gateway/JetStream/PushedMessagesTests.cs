@@ -68,7 +68,7 @@ public sealed class PushedMessagesTests
         Assert.Equal((true, 63UL), (pushed.IsOver, pushed.Peek().PendingCount));
     }
 
-    private static PushedMessages Take(AckPolicy acks, ulong after, params LineMessage[] messages)
+    private static PushedMessages Take(AckPolicy acks, ulong after, params ReceivedMessage[] messages)
     {
         var pushed = new PushedMessages(new RemoteConsumer(), acks, after, newest: 100);
         Array.ForEach(messages, pushed.Take);
@@ -77,9 +77,9 @@ public sealed class PushedMessagesTests
 
     private static IEnumerable<ulong> Sequences(PushedMessages pushed) => pushed.Peek().Messages.Select(static message => message.Sequence);
 
-    private static LineMessage Delivery(int number, int sequence, int timestamp = 100) =>
+    private static ReceivedMessage Delivery(int number, int sequence, int timestamp = 100) =>
         new("s"u8.ToArray(), Encoding.ASCII.GetBytes($"$JS.ACK.S.C.1.{sequence}.{number}.{timestamp}.0"), [], []);
 
-    private static LineMessage Status(string status, string replyTo = "") =>
+    private static ReceivedMessage Status(string status, string replyTo = "") =>
         new("d"u8.ToArray(), Encoding.ASCII.GetBytes(replyTo), Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
 }

@@ -93,13 +93,13 @@ public sealed class RemoteStreamTests
     private static StoredMessage Message(ulong sequence) => new(sequence, 9, "sales", [], []);
 
     /// <summary>Answers requests about one stream with one subject.</summary>
-    private sealed class Hub((ulong Sequence, byte[] Headers)[] messages) : INatsLine, IAsyncDisposable
+    private sealed class Hub((ulong Sequence, byte[] Headers)[] messages) : IRemoteConnection, IAsyncDisposable
     {
-        private Action<LineMessage>? _handler;
+        private Action<ReceivedMessage>? _handler;
 
         public int RequestCount { get; private set; }
 
-        public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler)
+        public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler)
         {
             _handler = handler;
             return Task.FromResult<IAsyncDisposable>(this);
@@ -114,7 +114,7 @@ public sealed class RemoteStreamTests
             var answer = subject == "API.STREAM.NAMES" ? """{"streams":["S"]}"""
                 : found.Sequence == 0 ? """{"error":{"code":404,"err_code":10037,"description":"no message found"}}"""
                 : $$"""{"message":{"seq":{{found.Sequence}},"hdrs":"{{Convert.ToBase64String(found.Headers)}}"} }""";
-            _handler!(new LineMessage(Encoding.ASCII.GetBytes(replyTo!), [], [], Encoding.ASCII.GetBytes(answer)));
+            _handler!(new ReceivedMessage(Encoding.ASCII.GetBytes(replyTo!), [], [], Encoding.ASCII.GetBytes(answer)));
             return Task.FromResult(true);
         }
 

@@ -8,9 +8,9 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>Lets this server act like a client of one of its accounts, which reaches what the account imports and what its leaves offer.</summary>
 /// <param name="router">The account's present router: an account may be deleted and created again.</param>
-internal sealed class AccountLine(Func<(SubjectRouter Router, InternalPublishers Publishers)> router) : INatsLine
+internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPublishers Publishers)> router) : IRemoteConnection
 {
-    public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler)
+    public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler)
     {
         var listener = new Listener(handler);
         listener.Subscription = router().Router.SubscribeWithImports(Encode(subject), listener);
@@ -39,14 +39,14 @@ internal sealed class AccountLine(Func<(SubjectRouter Router, InternalPublishers
             ? bytes
             : throw new IOException("a subject of the origin is not valid, or too long");
 
-    private sealed class Listener(Action<LineMessage> handler) : IInternalSubscriber, IAsyncDisposable
+    private sealed class Listener(Action<ReceivedMessage> handler) : IInternalSubscriber, IAsyncDisposable
     {
         public IDisposable? Subscription { get; set; }
 
         public bool IsReceiver => true;
 
         public void OnMessage(in PublishedMessage message) =>
-            handler(new LineMessage(message.ShownSubject.ToArray(), message.ReplyTo.ToArray(), message.Headers.ToArray(), message.Payload.ToArray()));
+            handler(new ReceivedMessage(message.ShownSubject.ToArray(), message.ReplyTo.ToArray(), message.Headers.ToArray(), message.Payload.ToArray()));
 
         public void OnReadCompleted(IPublisher publisher)
         {

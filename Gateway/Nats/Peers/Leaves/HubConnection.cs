@@ -7,11 +7,11 @@ using Bayou.Records.Jobs;
 namespace Bayou.Gateway.Peers.Leaves;
 
 /// <summary>The connections of remotes, for the part of the server that forwards stored messages. Any thread.</summary>
-public sealed class HubLines
+public sealed class HubConnections
 {
     private readonly LeafRegistry _registry;
 
-    internal HubLines(LeafRegistry registry) => _registry = registry;
+    internal HubConnections(LeafRegistry registry) => _registry = registry;
 
     /// <summary>Completes when a remote has connected or lost its connection, when turns may have changed, and after a reload.</summary>
     public Task Changed => _registry.HubsChanged;
@@ -24,17 +24,17 @@ public sealed class HubLines
         leaf.Remote is { Forward: not null } remote ? jobs.FindReason(JobOf(remote)) : null;
 
     /// <summary>Finds the connection of a remote; null if there is none, or if it is the turn of another server of the cluster.</summary>
-    public HubLine? Find(LeafRemote remote) =>
-        Array.Find(_registry.Open, leaf => ReferenceEquals(leaf.Remote, remote) && !leaf.IsClosed) is { IsServed: true } hub ? new HubLine(hub) : null;
+    public HubConnection? Find(LeafRemote remote) =>
+        Array.Find(_registry.Open, leaf => ReferenceEquals(leaf.Remote, remote) && !leaf.IsClosed) is { IsServed: true } hub ? new HubConnection(hub) : null;
 }
 
 /// <summary>One connection to a hub, over which stored messages are forwarded. One caller at a time.</summary>
-public sealed class HubLine
+public sealed class HubConnection
 {
     private readonly LeafConnection _hub;
     private readonly MessageDispatcher _dispatcher;
 
-    internal HubLine(LeafConnection hub) => (_hub, _dispatcher) = (hub, hub.Router.CreateDispatcher());
+    internal HubConnection(LeafConnection hub) => (_hub, _dispatcher) = (hub, hub.Router.CreateDispatcher());
 
     /// <summary>Whether the connection is open, and this server is still the one of its cluster that forwards.</summary>
     public bool IsOurs => _hub is { IsClosed: false, IsServed: true };

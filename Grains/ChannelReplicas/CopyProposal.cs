@@ -7,7 +7,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// Proposes a mirrored batch, which keeps its sequences and timestamp from the other server. Without a batch, proposes that the channel becomes a mirror and
 /// continues at a sequence.
 /// </summary>
-internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ulong firstSequence, RecordBatch? batch) : Proposal(replica)
+internal sealed class CopyProposal(Replica replica, ChannelReplica channel, ulong firstSequence, RecordBatch? batch) : Proposal(replica)
 {
     private readonly TaskCompletionSource _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -23,13 +23,13 @@ internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ul
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        if (channel.Mirroring.Refuse(firstSequence, isBatch: batch is not null) is { } refusal)
+        if (channel.Copying.Refuse(firstSequence, isBatch: batch is not null) is { } refusal)
         {
             Fail(refusal);
             return false;
         }
 
-        channel.Mirroring.Prepare(firstSequence, batch, term, commands);
+        channel.Copying.Prepare(firstSequence, batch, term, commands);
         return true;
     }
 

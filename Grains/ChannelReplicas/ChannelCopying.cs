@@ -9,7 +9,7 @@ using Google.Protobuf;
 namespace Bayou.Grains.ChannelReplicas;
 
 /// <summary>Fills a channel with the batches of another one, which keep their original sequences and timestamps, and ends that when it is promoted.</summary>
-internal sealed class ChannelMirroring(ChannelReplica channel, IChannelLog log, ReplicaServices services)
+internal sealed class ChannelCopying(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
     private const string HasOwnMessages = "It has messages of its own and is left alone.";
 
@@ -39,7 +39,7 @@ internal sealed class ChannelMirroring(ChannelReplica channel, IChannelLog log, 
             return Task.FromException(OutOfOrder(HasOwnMessages));
         }
 
-        var proposal = new MirrorProposal(channel.Replica, channel, firstSequence, batch: null);
+        var proposal = new CopyProposal(channel.Replica, channel, firstSequence, batch: null);
         channel.Replica.Post(proposal);
         return proposal.Applied;
     }
@@ -48,7 +48,7 @@ internal sealed class ChannelMirroring(ChannelReplica channel, IChannelLog log, 
     /// <exception cref="ReplicaUnavailableException">Some batches may not have been appended.</exception>
     public Task CopyAsync(IEnumerable<RecordBatch> batches)
     {
-        List<MirrorProposal> proposals = [.. batches.Select(batch => new MirrorProposal(channel.Replica, channel, batch.BaseSequence, batch))];
+        List<CopyProposal> proposals = [.. batches.Select(batch => new CopyProposal(channel.Replica, channel, batch.BaseSequence, batch))];
         proposals.ForEach(channel.Replica.Enqueue);
         channel.Replica.Run();
         return Task.WhenAll(proposals.Select(static proposal => proposal.Applied));
