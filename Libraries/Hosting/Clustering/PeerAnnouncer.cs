@@ -31,8 +31,6 @@ internal sealed partial class PeerAnnouncer(
     private readonly string _fingerprint = cipher is null ? "" : Convert.ToHexStringLower(cipher.Fingerprint.Span);
     private readonly string _previous = cipher is null ? "" : Convert.ToHexStringLower(cipher.PreviousFingerprint.Span);
 
-    public string? Ticket => authenticator.Ticket.ToString("N");
-
     private string NodeId => options.Peers!.NodeId;
 
     private string ClusterId => options.Streaming.ClusterId;
@@ -42,14 +40,16 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>The two ways to form a cluster do not mix: each has its own key for the name.</summary>
     private string NameKey => IsByRoutes ? PeerDescription.MemberKey : PeerDescription.NodeKey;
 
-    public void RenewTicket() => authenticator.RenewTicket();
+    public string? IssueTicket(string serverId) => authenticator.IssueTicket(serverId).ToString("N");
+
+    public void RenewTickets() => authenticator.RenewTickets();
 
     public JsonObject Describe()
     {
         if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })
         {
             // The monitoring pages show the address of each server, this one included.
-            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), authenticator.Ticket));
+            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), authenticator.IssueTicket(identity.Id)));
         }
 
         var description = (IsByRoutes ? order?.Describe() : null) ?? [];

@@ -20,10 +20,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// How long the calls under an old ticket go on. Honest servers learn the new ticket meanwhile, also those whose route has to connect again first, and so
-    /// can call again at once.
-    /// </summary>
+    /// <summary>How long a server has to log in again after a renewal of the tickets, before its calls end.</summary>
     private static readonly TimeSpan OldCallsLimit = TimeSpan.FromSeconds(5);
 
     private readonly HandshakeLimiter _handshakes = new(settings.Options);
@@ -31,10 +28,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
 
-    private volatile TicketCalls _calls = new();
-
-    /// <summary>Secret that admits connections other than routes, until <see cref="RenewTicket"/>.</summary>
-    public Guid Ticket => _calls.Ticket;
+    private readonly Tickets _tickets = new();
 
     /// <summary>Whether ports besides that of the routes ask for the ticket. They do if routes have a login; otherwise anybody could fetch it.</summary>
     public bool LocksOwnPorts => settings.Options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };
@@ -50,13 +44,11 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
 
     public void Forget(string serverId) => _ticketless.TryRemove(serverId, out _);
 
-    /// <summary>Refuses the present ticket from now on, and soon ends the calls that were admitted so far.</summary>
-    public void RenewTicket()
-    {
-        var old = _calls;
-        _calls = new TicketCalls();
-        _ = EndLaterAsync(old);
-    }
+    /// <summary>Returns the secret that admits a server's connections other than routes, until <see cref="RenewTickets"/>.</summary>
+    public Guid IssueTicket(string serverId) => _tickets.Issue(serverId);
+
+    /// <summary>Refuses the present tickets from now on, and soon ends the calls of the servers that are issued no new one.</summary>
+    public void RenewTickets() => _ = EndLaterAsync(_tickets.Renew());
 
     /// <summary>Passes a caller of the route port on: as a route, or by the kind of call that its preamble names.</summary>
     public void Sort(ISocket caller, Action<ISocket> takeRoute, Action<PortUse, ISocket> take) => _ = ReceiveAsync(caller, async () =>
@@ -72,16 +64,17 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
         return isAdmitted ? () => take(caller) : null;
     });
 
-    private async Task EndLaterAsync(TicketCalls calls)
+    private async Task EndLaterAsync(long round)
     {
         await Task.Delay(OldCallsLimit, time);
-        calls.EndAll();
+        _tickets.EndCallsBefore(round);
     }
 
     private bool AdmitWithoutTicket(PortUse use, ISocket caller)
     {
-        var calls = _calls;
-        return !NeedsTicket(use) && calls.TryAdd(caller);
+        // Remembered first, or a renewal right after the check would miss the call.
+        _tickets.AdmitWithout(caller);
+        return !NeedsTicket(use);
     }
 
     private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
@@ -133,8 +126,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
         using var timeout = new CancellationTokenSource(PreambleLimit, time);
         await using var stream = caller.OpenStream(ownsSocket: false);
         await stream.ReadExactlyAsync(preamble, timeout.Token);
-        var calls = _calls;
-        return PortPreamble.Read(preamble, calls.Ticket) is { } use && calls.TryAdd(caller) ? use : null;
+        return _tickets.Admit(preamble, caller);
     }
 
     [LoggerMessage(5120, LogLevel.Debug, "Call from {Address} to {Port} has no valid ticket")]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -36,26 +37,41 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
         var authenticator = Keep(use, user: "servers");
         Assert.False(await IsTakenAsync(Greeting));
         Assert.False(await IsTakenAsync(PortPreamble.Encode(use, Guid.Empty)));
-        Assert.False(await IsTakenAsync(PortPreamble.Encode(use == PortUse.Link ? PortUse.Silo : PortUse.Link, authenticator.Ticket)));
-        Assert.True(await IsTakenAsync(PortPreamble.Encode(use, authenticator.Ticket)));
+        Assert.False(await IsTakenAsync(PortPreamble.Encode(use == PortUse.Link ? PortUse.Silo : PortUse.Link, authenticator.IssueTicket("id"))));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(use, authenticator.IssueTicket("id"))));
     }
 
     [Fact]
-    public async Task RenewedTicket_ShutsOutTheOldOne_AndEndsItsCalls()
+    public async Task RenewedTickets_ShutOutTheOldOnes_AndEndOnlyTheCallsOfServersThatGetNoNewOne()
     {
         var time = new FakeTimeProvider();
         var authenticator = NewPortAuthenticator(user: "servers", time);
-        _port.Start(caller => authenticator.Admit(PortUse.Link, caller, static taken => ((SystemSocket)taken).Socket.Send(Welcome)));
-        var old = PortPreamble.Encode(PortUse.Link, authenticator.Ticket);
-        var earlier = await CallAsync(old);
-        Assert.True(await IsGreetedAsync(earlier));
+        var taken = new ConcurrentQueue<Socket>();
+        _port.Start(caller => authenticator.Admit(PortUse.Link, caller, call =>
+        {
+            taken.Enqueue(((SystemSocket)call).Socket);
+            ((SystemSocket)call).Socket.Send(Welcome);
+        }));
+        byte[] Preamble(string server) => PortPreamble.Encode(PortUse.Link, authenticator.IssueTicket(server));
+        var (honestTicket, retiredTicket) = (Preamble("honest"), Preamble("retired"));
+        var honest = await CallAsync(honestTicket);
+        Assert.True(await IsGreetedAsync(honest));
+        var retired = await CallAsync(retiredTicket);
+        Assert.True(await IsGreetedAsync(retired));
 
-        authenticator.RenewTicket();
-        Assert.False(await IsTakenAsync(old));
-        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, authenticator.Ticket)));
+        authenticator.RenewTickets();
+        Assert.False(await IsTakenAsync(retiredTicket));
+        Assert.False(await IsTakenAsync(honestTicket));
+        Assert.True(await IsTakenAsync(Preamble("honest")));
 
         time.Advance(TimeSpan.FromSeconds(5));
-        Assert.False(await IsGreetedAsync(earlier));
+        Assert.False(await IsGreetedAsync(retired));
+        taken.First().Send(Welcome);
+        Assert.True(await IsGreetedAsync(honest));
+
+        authenticator.RenewTickets();
+        time.Advance(TimeSpan.FromSeconds(5));
+        Assert.False(await IsGreetedAsync(honest));
     }
 
     [Fact]
@@ -107,7 +123,7 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
 
         Assert.False(await IsGreetedAsync(_sockets[0]));
         Assert.True(await IsTakenAsync([.. "CONNECT {}\r\n"u8]));
-        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, authenticator.Ticket)));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, authenticator.IssueTicket("id"))));
     }
 
     public async ValueTask DisposeAsync()

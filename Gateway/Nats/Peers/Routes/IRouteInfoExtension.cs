@@ -11,11 +11,11 @@ namespace Bayou.Gateway.Peers.Routes;
 /// <remarks>Calls come one at a time and in order. They must neither block nor throw.</remarks>
 public interface IRouteInfoExtension
 {
-    /// <summary>A secret that is added to the description for servers that have logged in, in an INFO after the first. Null for none.</summary>
-    string? Ticket => null;
+    /// <summary>Returns a secret for a server that has logged in, which is added to the description in an INFO after the first. Null for none.</summary>
+    string? IssueTicket(string serverId) => null;
 
-    /// <summary>Replaces the <see cref="Ticket"/>, since a login under which it was told is no longer valid.</summary>
-    void RenewTicket()
+    /// <summary>Ends all tickets, since a login under which one may have been issued is no longer valid.</summary>
+    void RenewTickets()
     {
     }
 

@@ -13,7 +13,7 @@ namespace Bayou.Gateway.Peers.Routes;
 /// <summary>This server's routes to the other servers of its cluster, over which they exchange identities, known servers, interest and client URLs.</summary>
 public sealed partial class RouteMesh : IClusterName
 {
-    /// <summary>The name of <see cref="IRouteInfoExtension.Ticket"/> in a description.</summary>
+    /// <summary>The name of the ticket (<see cref="IRouteInfoExtension.IssueTicket"/>) in a description.</summary>
     public const string TicketKey = "ticket";
 
     /// <summary>Time for a challenged route to answer. A live server answers in a moment; a dead one never does.</summary>
@@ -223,7 +223,7 @@ public sealed partial class RouteMesh : IClusterName
         {
             lock (_gate)
             {
-                _extension?.RenewTicket();
+                _extension?.RenewTickets();
             }
         }
 
@@ -262,10 +262,9 @@ public sealed partial class RouteMesh : IClusterName
     {
         lock (_gate)
         {
-            var line = Describe(_extension?.Ticket).ToLine();
             foreach (var route in _table.Routes.Where(static route => !route.IsShutOut))
             {
-                route.Send(line);
+                route.Send(Describe(_extension?.IssueTicket(route.Remote!.ServerId)).ToLine());
             }
         }
     }
@@ -560,7 +559,7 @@ public sealed partial class RouteMesh : IClusterName
         route.IsServed = ServesForeignServers && route.IsForeign;
 
         // The hubs of this server may have changed since its greeting.
-        if (route.IsBayou && _extension?.Ticket is var ticket && (ticket is not null || _interest.HasLeaves))
+        if (route.IsBayou && _extension?.IssueTicket(route.Remote!.ServerId) is var ticket && (ticket is not null || _interest.HasLeaves))
         {
             route.Send(Describe(ticket).ToLine());
         }

@@ -517,7 +517,9 @@ public sealed class RouteMeshTests
 
         public string? Ticket { get; private set; }
 
-        public void RenewTicket() => Ticket = "renewed";
+        public string? IssueTicket(string serverId) => Ticket;
+
+        public void RenewTickets() => Ticket = "renewed";
 
         public JsonObject Describe() => new() { ["node"] = Node };
 

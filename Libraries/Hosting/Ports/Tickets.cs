@@ -1,0 +1,130 @@
+using System.Buffers.Binary;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using Bayou.Links;
+using Bayou.Records;
+using Bayou.Records.Network;
+
+namespace Bayou.Hosting.Ports;
+
+/// <summary>
+/// Issues a ticket to each server that has logged in, and remembers the calls that were admitted with it. When the tickets are renewed, a server that is
+/// issued a new one keeps its calls: Orleans notices no message that a closed connection has lost, so a request would wait for its timeout. Any thread.
+/// </summary>
+/// <remarks>A ticket is four bytes that stand for its holder, and twelve of their signature. So nothing is kept for a server that has gone.</remarks>
+internal sealed class Tickets
+{
+    private const int FewCalls = 16;
+    private const int TicketLength = 16;
+
+    private readonly Lock _gate = new();
+    private readonly List<Call> _calls = [];
+    private byte[] _key = NewKey();
+    private long _round;
+    private int _tidyAt = FewCalls;
+
+    /// <summary>Returns the ticket of a server whose login holds now. Its calls under earlier tickets go on.</summary>
+    public Guid Issue(string serverId)
+    {
+        var holder = BinaryPrimitives.ReadInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(serverId)));
+        lock (_gate)
+        {
+            foreach (var call in _calls.Where(call => call.Holder == holder))
+            {
+                call.Round = _round;
+            }
+
+            return Sign(holder);
+        }
+    }
+
+    /// <summary>Refuses all tickets that were issued so far. Returns the new round, for <see cref="EndCallsBefore"/>.</summary>
+    public long Renew()
+    {
+        lock (_gate)
+        {
+            _key = NewKey();
+            return ++_round;
+        }
+    }
+
+    /// <summary>Admits a call whose preamble has a valid ticket, and returns its kind; null for any other.</summary>
+    public PortUse? Admit(ReadOnlySpan<byte> preamble, ISocket caller)
+    {
+        var holder = BinaryPrimitives.ReadInt32LittleEndian(preamble[^TicketLength..]);
+        lock (_gate)
+        {
+            var use = PortPreamble.Read(preamble, Sign(holder));
+            if (use is not null)
+            {
+                Remember(caller, holder);
+            }
+
+            return use;
+        }
+    }
+
+    /// <summary>Remembers a call that needed no ticket, so that the next renewal ends it.</summary>
+    public void AdmitWithout(ISocket caller)
+    {
+        lock (_gate)
+        {
+            Remember(caller, holder: null);
+        }
+    }
+
+    /// <summary>Ends the calls of all servers that have not been issued a ticket since this round began.</summary>
+    public void EndCallsBefore(long round)
+    {
+        List<Call> ended;
+        lock (_gate)
+        {
+            ended = _calls.FindAll(call => call.Round < round);
+            _calls.RemoveAll(call => call.Round < round);
+        }
+
+        ended.ForEach(static call => call.Socket.Reset());
+    }
+
+    private static byte[] NewKey() => Chance.SecretBytes(HMACSHA256.HashSizeInBytes);
+
+    private static bool IsClosed(Call call)
+    {
+        try
+        {
+            _ = call.Socket.Available;
+            return false;
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            return true;
+        }
+    }
+
+    private Guid Sign(int holder)
+    {
+        Span<byte> signed = stackalloc byte[sizeof(int) + HMACSHA256.HashSizeInBytes];
+        BinaryPrimitives.WriteInt32LittleEndian(signed, holder);
+        HMACSHA256.HashData(_key, signed[..sizeof(int)], signed[sizeof(int)..]);
+        return new Guid(signed[..TicketLength]);
+    }
+
+    private void Remember(ISocket caller, int? holder)
+    {
+        // Links and Orleans do not report that they have closed a socket, so the closed ones are dropped whenever the list has doubled.
+        if (_calls.Count >= _tidyAt)
+        {
+            _calls.RemoveAll(IsClosed);
+            _tidyAt = Math.Max(FewCalls, 2 * _calls.Count);
+        }
+
+        _calls.Add(new Call(caller, holder) { Round = _round });
+    }
+
+    private sealed record Call(ISocket Socket, int? Holder)
+    {
+        /// <summary>The last round in which the holder was known to be logged in.</summary>
+        public long Round { get; set; }
+    }
+}
