@@ -23,9 +23,13 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
     private readonly RecentlyUsed<GroupId, LinkedSilo> _leaders = new(time);
     private readonly Lock _gate = new();
     private volatile Dictionary<string, LinkedSilo> _silos = new(StringComparer.Ordinal);
+    private TaskCompletionSource _nextLoss = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private uint _turn;
 
     public bool HasReplicas => false;
+
+    /// <summary>Completes when the next silo that has been answering loses its link, or hangs.</summary>
+    public Task NextLoss => Volatile.Read(ref _nextLoss).Task;
 
     /// <summary>Sets the address at which a silo takes requests, replacing any earlier one.</summary>
     public void Set(string silo, LinkAddress address)
@@ -38,7 +42,7 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
         Remove(silo);
         lock (_gate)
         {
-            _silos = new(_silos, StringComparer.Ordinal) { [silo] = new LinkedSilo(silo, address, options, time, logger) };
+            _silos = new(_silos, StringComparer.Ordinal) { [silo] = new LinkedSilo(silo, address, options, OnLost, time, logger) };
         }
     }
 
@@ -114,6 +118,8 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
     }
 
     internal void Forget(LinkedChannel channel) => _channels.Remove(channel.Name);
+
+    private void OnLost() => Interlocked.Exchange(ref _nextLoss, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
     private async Task<bool> AcknowledgeAsync(LinkedSilo silo, SubscriptionId subscription, AckBatch acks)
     {

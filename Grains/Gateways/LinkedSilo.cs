@@ -30,6 +30,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     private readonly RequestLink _link;
     private readonly ITimer _timer;
     private readonly Func<bool> _isLost;
+    private readonly Action _onLost;
     private readonly TimeProvider _time;
 
     /// <summary>Timestamp of the first request since the silo last answered; 0 if there was none.</summary>
@@ -38,9 +39,13 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     /// <summary>Ticks since the silo last answered. Counted and not timed, so that a pause of this process is not taken for its silence.</summary>
     private int _silentTicks;
 
-    public LinkedSilo(string name, LinkAddress address, LinkOptions options, TimeProvider time, ILogger logger)
+    /// <summary>Whether the silo has answered since its loss was last reported.</summary>
+    private bool _wasHeard;
+
+    public LinkedSilo(string name, LinkAddress address, LinkOptions options, Action onLost, TimeProvider time, ILogger logger)
     {
         Address = address;
+        _onLost = onLost;
         _time = time;
         _requests = new(time, CallTimes.Of(time).LinkTimeout, firstNumber: 1, Lost, isFollowedAtOnce: true);
         _isLost = () => _link?.IsConnected != true;
@@ -84,16 +89,30 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     {
         Volatile.Write(ref _askedAt, 0);
         Volatile.Write(ref _silentTicks, 0);
+        Volatile.Write(ref _wasHeard, true);
         var answer = PublishAnswer.Parser.ParseFrom(frame.Span);
         _requests.Answer(answer.Request, answer);
     }
 
-    public void OnBroken() => _requests.Tick();
+    public void OnBroken()
+    {
+        _requests.Tick();
+        ReportLoss();
+    }
 
     public async ValueTask DisposeAsync()
     {
         await _timer.DisposeAsync();
         await _link.DisposeAsync();
+        ReportLoss();
+    }
+
+    private void ReportLoss()
+    {
+        if (Interlocked.Exchange(ref _wasHeard, false))
+        {
+            _onLost();
+        }
     }
 
     /// <summary>Fails lost requests, and flushes the link: a publisher that switches leader between queuing and flushing leaves its batch here.</summary>
@@ -108,6 +127,11 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
         else if (Interlocked.Increment(ref _silentTicks) % (int)(ProbeAfter / TickInterval) == 0)
         {
             _ = Ask(ChannelRequestKind.Locate, channel: default, content: default);
+        }
+
+        if (IsHanging)
+        {
+            ReportLoss();
         }
 
         _link.Flush();

@@ -73,6 +73,11 @@ internal static class GatewayHost
     {
         SiloSockets.Replace<IConnectionFactory>(client.Services, new SiloSockets(PortUse.Gateway, silos, callsUnannounced: false, TimeProvider.System));
         client.Services.AddExceptionSerialization();
+        client.Services.AddSingleton<IOutgoingGrainCallFilter>(static provider =>
+        {
+            var links = provider.GetRequiredService<LinkedChannels>();
+            return new LostCallFilter(() => links.NextLoss, provider.GetRequiredService<TimeProvider>());
+        });
         client.UseConnectionRetryFilter(static async (_, cancellation) =>
         {
             // A starting gateway waits for its servers, as a starting server waits for its cluster.
