@@ -116,6 +116,8 @@ public sealed class JetStreamGateway : IDisposable
 
     internal SuperCluster? SuperCluster { get; }
 
+    internal StreamCatalog Catalog => _catalog;
+
     internal JetStreamPage Page { get; }
 
     /// <summary>The parts of messages that the store hides.</summary>

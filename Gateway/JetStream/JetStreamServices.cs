@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.JetStream.LeafOutboxes;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Peers.Leaves;
@@ -51,6 +52,20 @@ public static class JetStreamServices
     /// <summary>Adds store and forward for the remotes of a leaf; nothing on a server without leaves. Call after <see cref="AddJetStreamGateway"/>.</summary>
     public static IServiceCollection AddForwarding(this IServiceCollection services, GatewayOptions options) =>
         options.Leaves.IsUsed && !options.Uplink.IsUsed ? services.AddHostedService(CreateOutboxes) : services;
+
+    /// <summary>Lets the streams of MQTT and the outboxes grow with the cluster. Call after <see cref="AddJetStreamGateway"/>.</summary>
+    public static IServiceCollection AddOwnStreams(this IServiceCollection services) => services.AddHostedService(static provider =>
+    {
+        var jetStream = provider.GetRequiredService<JetStreamGateway>();
+        return new OwnStreams(
+            jetStream.Catalog,
+            jetStream.Find,
+            provider.GetRequiredService<CurrentSettings>(),
+            provider.GetRequiredService<StandingJobs>(),
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<IHostApplicationLifetime>(),
+            provider.GetRequiredService<ILogger<OwnStreams>>());
+    });
 
     private static Outboxes CreateOutboxes(IServiceProvider provider)
     {

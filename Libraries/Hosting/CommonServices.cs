@@ -85,7 +85,7 @@ internal static class CommonServices
     public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan timeout) =>
         options.Gateway.JetStream.IsEnabled
             ? services.AddSingleton(provider => new ClientGate(timeout, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
-                .AddForwarding(options.Gateway).AddMqtt(options.Gateway)
+                .AddForwarding(options.Gateway).AddMqtt(options.Gateway).AddOwnStreams()
             : services;
 
     /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>

@@ -26,7 +26,7 @@ public sealed class ReleasedNameTests
     /// <summary>Alerts and scripts select by these names.</summary>
     [Fact]
     public void KindsOfJobs_KeepTheirNames() => Assert.Equal(
-        ["channel_migration", "mirror", "move", "outbox", "source", "stream_migration"],
+        ["channel_migration", "growth", "mirror", "move", "outbox", "source", "stream_migration"],
         Enum.GetValues<JobKind>().Select(StandingJobs.NameOf).Order(StringComparer.Ordinal));
 
     [Fact]

@@ -30,4 +30,7 @@ public enum JobKind
 
     /// <summary>Forwards the outbox of a leaf to its hub.</summary>
     Outbox,
+
+    /// <summary>Gives more replicas to a stream that the server has made for itself.</summary>
+    Growth,
 }

@@ -14,8 +14,6 @@ internal sealed record OutboxServices(IGrainFactory Grains, StoredMessages Store
 /// <summary>The ordinary stream in which messages wait for a hub. It captures the forwarded subjects, and answers their publishers.</summary>
 internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServices services)
 {
-    private const int UsualReplicas = 3;
-
     private ulong _after;
 
     public JetStreamApi Api => api;
@@ -40,7 +38,7 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
             Name = options.Stream,
             Description = "Messages that wait for the hub",
             Discard = DiscardPolicy.New,
-            Replicas = Math.Min(UsualReplicas, api.Streams.Account.ServerCount),
+            Replicas = OwnStreams.ReplicasFor(options.Replicas, api.Streams.Account.ServerCount),
         };
         var wanted = begun with
         {

@@ -15,8 +15,6 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     /// <summary>Has the name and subjects of nats-server's stream, so that a store that was taken over needs no conversion.</summary>
     private const string RetainedName = "$MQTT_rmsgs";
 
-    private const int UsualReplicas = 3;
-
     /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
     private static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
@@ -43,7 +41,7 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
             }
         }
 
-        replicas = replicas > 0 ? replicas : Math.Min(UsualReplicas, api.Streams.Account.ServerCount);
+        replicas = OwnStreams.ReplicasFor(replicas, api.Streams.Account.ServerCount);
         var window = api.Streams.Limits.DuplicateWindow is { Ticks: > 0 } limit && limit < DuplicateWindow ? limit : DuplicateWindow;
         var streams = await Task.WhenAll(
             CreateAsync(SessionsName, "$MQTT.sessions", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),

@@ -147,7 +147,7 @@ public sealed record ForwardOptions
     /// <summary>Size of the outbox, beyond which messages are refused. Default 256 MiB, which a small device has.</summary>
     public long MaxBytes { get; init; } = 256 << 20;
 
-    /// <summary>Replicas of the outbox; 0 for three, or as many servers as there are at its creation.</summary>
+    /// <summary>Replicas of the outbox; 0 for one on each server, up to three.</summary>
     public int Replicas { get; init; }
 
     /// <summary>Most messages that are sent before the first of them is acknowledged. Default 256.</summary>

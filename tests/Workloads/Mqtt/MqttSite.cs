@@ -35,22 +35,17 @@ public static class MqttSite
         workload.Tell($"turns MQTT on at {site} with {block.ToJsonString()}");
     }
 
-    /// <summary>
-    /// Reports streams that lack the promised replicas, and gives them those, since the other workloads count on a cluster that outlives the loss of a server.
-    /// </summary>
+    /// <summary>Waits until the streams have the promised replicas, since the workloads count on a cluster that outlives the loss of a server.</summary>
     public static async Task CheckReplicasAsync(Fleet fleet)
     {
         var (owner, promised) = (fleet.Workload.ConnectJetStream(fleet.Site, fleet.Account.Owner, "operator"), Math.Min(3, fleet.Site.Servers.Count));
         foreach (var stream in Streams)
         {
-            var config = (await owner.RequireAsync($"STREAM.INFO.{stream}"))["config"]!;
-            if ((int)config["num_replicas"]! < promised)
+            var replicas = 0;
+            async Task<bool> HasGrownAsync() => (replicas = (int)(await owner.RequireAsync($"STREAM.INFO.{stream}"))["config"]!["num_replicas"]!) >= promised;
+            if (!await fleet.World.EventuallyAsync(HasGrownAsync))
             {
-                fleet.Ledger.Report(
-                    "mqtt streams: have too few replicas, after a device came while the cluster started",
-                    $"{stream} of {fleet.Account} at {fleet.Site} has {config["num_replicas"]} of {promised}.");
-                config["num_replicas"] = promised;
-                await owner.RequireAsync($"STREAM.UPDATE.{stream}", config);
+                fleet.Ledger.Report("mqtt streams: have too few replicas", $"{stream} of {fleet.Account} at {fleet.Site} has {replicas} of {promised}.");
             }
         }
 
