@@ -67,7 +67,7 @@ public sealed class AccessTests(SharedServer server)
     }
 
     [Fact]
-    public async Task Another_user_with_the_same_client_id_gets_only_what_it_may_have()
+    public async Task Another_user_with_the_same_client_id_gets_only_what_it_may_have_and_the_session_keeps_the_rest()
     {
         var hello = Hello.Lasting();
         using var publisher = await ConnectAsync(await server.GetPortAsync());
@@ -80,6 +80,15 @@ public sealed class AccessTests(SharedServer server)
         await publisher.PublishAsync($"open/{_name}", "allowed");
         using var sensor = await ConnectAsync(server.Port, hello with { Login = ("sensor", "s") });
         Assert.Equal("allowed", await sensor.TakeAsync());
+        await publisher.PublishAsync($"closed/{_name}", "meanwhile");
+        await sensor.DisconnectAsync();
+
+        using var back = await ConnectAsync(server.Port, hello);
+        await publisher.PublishAsync($"closed/{_name}", "new");
+        foreach (var payload in (string[])["in flight", "waiting", "meanwhile", "new"])
+        {
+            Assert.Equal(payload, await back.TakeAsync());
+        }
     }
 
     [Fact]

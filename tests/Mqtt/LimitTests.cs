@@ -129,11 +129,11 @@ public sealed class LimitTests(SharedServer server)
         await first.SubscribeAsync($"{topic}/#", 1);
         await first.ReceiveAsync();
         await first.DisconnectAsync();
-        await publisher.PublishAsync($"{topic}/live", "5");
+        await publisher.PublishAsync($"{topic}/live", "waiting");
         using var second = await ConnectAsync(server.Port, hello);
-        for (var i = 0; i <= 5; i++)
+        foreach (var payload in (string[])["0", "waiting", "1", "2", "3", "4"])
         {
-            Assert.Equal($"{i}", await second.TakeAsync());
+            Assert.Equal(payload, await second.TakeAsync());
         }
     }
 

@@ -172,6 +172,45 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal("nothing was retained", await subscriber.TakeAsync());
     }
 
+    [Theory, MemberData(nameof(All))]
+    public async Task A_retained_message_comes_behind_the_older_ones_that_wait(Broker broker, int version)
+    {
+        var (port, hello) = (await PortAsync(broker), Hello.Lasting(version));
+        using var publisher = await ConnectAsync(port, version);
+        using var first = await ConnectAsync(port, hello);
+        await first.SubscribeAsync(_topic, 1);
+        await first.DisconnectAsync();
+        string[] states = ["off", "on", "off again"];
+        foreach (var state in states)
+        {
+            await publisher.PublishAsync(_topic, state, retain: true);
+        }
+
+        using var second = await OpenAsync(port, version);
+        await second.SendAsync([.. hello.Encode(), .. Packet(0x82, [0, 1, .. version == 5 ? [0] : (byte[])[], .. Text(_topic), 1])]);
+        List<string> received = [];
+        while (received.Count <= states.Length && await second.ReadAsync() is var (kind, body))
+        {
+            received.AddRange(kind >> 4 == 3 ? [second.Decode(kind, body).Payload] : (string[])[]);
+        }
+
+        Assert.Equal([.. states, states[^1]], received);
+    }
+
+    [Theory, MemberData(nameof(All))]
+    public async Task An_acknowledgement_of_the_wrong_kind_ends_the_connection(Broker broker, int version)
+    {
+        using var publisher = await ConnectAsync(await PortAsync(broker), version);
+        foreach (var (qos, wrong) in (ValueTuple<int, byte>[])[(1, PubRec), (1, PubComp), (2, PubAck)])
+        {
+            using var subscriber = await ConnectAsync(await PortAsync(broker), version);
+            await subscriber.SubscribeAsync(_topic, qos);
+            await publisher.PublishAsync(_topic, "", qos);
+            await subscriber.AckAsync(wrong, (await subscriber.ReceiveAsync()).Id);
+            await subscriber.ExpectEndAsync();
+        }
+    }
+
     /// <summary>v3 3.1.2-8 3.1.2-17 3.14.4-3; v5 3.1.2-7 3.1.2-8 3.1.2-15 3.14.4-3.</summary>
     [Theory, MemberData(nameof(All))]
     public async Task A_will_is_published_unless_the_client_says_goodbye(Broker broker, int version)
@@ -287,7 +326,7 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
     [Theory, InlineData(4, 0x80), InlineData(5, 0x8F)]
     public async Task A_wrong_filter_is_refused_and_the_others_are_not(int version, byte refusal)
     {
-        string[] wrong = ["", "a/#/b", "a#", "a/b+", "$share/", "$share/g", "$share//a", "$share/g+/a", "$share/g/", new('a', 5000)];
+        string[] wrong = ["a/#/b", "a#", "a/b+", "$share/", "$share/g", "$share//a", "$share/g+/a", "$share/g/", new('a', 5000)];
         using var client = await ConnectAsync(await bayou.GetPortAsync(), version);
         Assert.Equal([.. wrong.Select(_ => refusal), 1], await client.SubscribeAsync([.. wrong.Append(_topic).Select(static filter => (filter, 1))]));
     }

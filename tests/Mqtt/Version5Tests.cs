@@ -224,20 +224,38 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
     }
 
     /// <summary>v5 3.3.4-2 3.3.4-4 3.3.4-5.</summary>
-    [Fact]
-    public async Task Overlapping_subscriptions_each_have_their_identifier_in_a_message()
+    [Theory, InlineData(Broker.Bayou, 0), InlineData(Broker.Bayou, 2), InlineData(Broker.Mosquitto, 2)]
+    public async Task Overlapping_subscriptions_each_get_a_copy_with_their_identifier(Broker broker, int qos)
     {
-        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
-        using var client = await ConnectAsync(bayou.Port, 5);
+        using var publisher = await ConnectAsync(await PortAsync(broker), 5);
+        using var client = await ConnectAsync(await PortAsync(broker), 5);
         await client.SubscribeAsync($"{_topic}/#", 1, [0x0B, 1]);
         await client.SubscribeAsync($"{_topic}/+", 2, [0x0B, 2]);
-        await publisher.PublishAsync($"{_topic}/a", "one copy", qos: 2);
-        var only = await client.ReceiveAsync();
-        Assert.Equal((2, "0B010B02"), (only.Qos, Convert.ToHexString(only.Properties)));
-
-        await publisher.PublishAsync($"{_topic}/a", "two copies", qos: 0);
+        await publisher.PublishAsync($"{_topic}/a", "two copies", qos);
         Received[] copies = [await client.ReceiveAsync(), await client.ReceiveAsync()];
-        Assert.Equal(["0B01", "0B02"], copies.Select(static copy => Convert.ToHexString(copy.Properties)).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            [(Math.Min(qos, 1), "0B01"), (qos, "0B02")],
+            copies.Select(static copy => (copy.Qos, Convert.ToHexString(copy.Properties))).OrderBy(static copy => copy.Item2, StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_copy_that_waits_for_the_window_comes_on_the_next_connection_and_the_other_does_not()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var first = await ConnectAsync(bayou.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await first.SubscribeAsync($"{_topic}/#", 2, [0x0B, 1]);
+        await first.SubscribeAsync($"{_topic}/+", 2, [0x0B, 2]);
+        await publisher.PublishAsync($"{_topic}/a", "both", qos: 2);
+        var sent = await first.ReceiveAsync();
+        await first.AckAsync(PubRec, sent.Id);
+        await first.ExpectAckAsync(PubRel, sent.Id);
+        await first.DisconnectAsync();
+        await publisher.PublishAsync(_topic, "next");
+
+        using var second = await ConnectAsync(bayou.Port, hello);
+        await second.ExpectAckAsync(PubRel, sent.Id);
+        Assert.Equal(("0B02", "next"), (Convert.ToHexString((await second.ReceiveAsync()).Properties), await second.TakeAsync()));
     }
 
     /// <summary>v5 3.8.4-4.</summary>
@@ -254,7 +272,10 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
             await publisher.ExpectAckAsync(PubAck, number);
         }
 
+        // A message that the session has not read by the SUBSCRIBE would need no place in the window, and come at once.
         await first.ReceiveAsync();
+        await (await bayou.GetAsync()).WaitForPageAsync(
+            $"/connz?mqtt_client={hello.Id}", static page => page.GetProperty("connections")[0].GetProperty("mqtt_pending").GetInt32() == 20);
         Assert.Equal(0, await first.SubscribeAsync(_topic, 0));
         await publisher.PublishAsync(_topic, "21");
         await first.DisconnectAsync();

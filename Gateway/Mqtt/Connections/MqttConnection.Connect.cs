@@ -91,8 +91,11 @@ internal sealed partial class MqttConnection
         // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.
         var end = Array.Exists(stored.Record!.Subscriptions, static one => one.ReadsLog) ? await account.Stores.Log.ReadEndAsync() : 0;
         _output.Hold();
-        var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail);
-        Resubscribe(stored.Record.Subscriptions, end);
+        var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail)
+        {
+            MaxHiddenLag = Options.Mqtt.MaxWaiting,
+        };
+        Resubscribe(stored.Record, end);
         _output.Send(PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, isPresent, properties));
         _isAccepted = true;
         _output.Release();

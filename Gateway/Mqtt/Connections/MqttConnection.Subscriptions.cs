@@ -55,27 +55,45 @@ internal sealed partial class MqttConnection
     /// <summary>Builds the id of a core subscription. A space is a safe separator, since only the filter can contain one.</summary>
     private static byte[] SidOf(string pattern, string filter) => Encoding.UTF8.GetBytes($"{pattern} {filter}");
 
-    /// <summary>Restores the subscriptions of an earlier connection, as far as this one's user may have them.</summary>
-    private void Resubscribe(SubscriptionRecord[] records, ulong end)
+    /// <summary>Ends the connection if its user may now have a hidden subscription. The next connection sends what has waited for that.</summary>
+    public void TakeRights()
     {
+        if (_session is { } session && Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter)))
+        {
+            Close(ReasonCode.AdministrativeAction);
+        }
+    }
+
+    private bool IsPermitted(TopicFilter filter) =>
+        Connection.Permissions?.AllowSubscribe(Encoding.UTF8.GetBytes(filter.Patterns[0]), Encoding.UTF8.GetBytes(filter.Group ?? "")) != false;
+
+    /// <summary>Restores the subscriptions of an earlier connection. Those that this one may not have are hidden.</summary>
+    private void Resubscribe(SessionRecord stored, ulong end)
+    {
+        // The rights must not change before TakeRights can see what they have hidden.
+        using var rights = client.RightsGate.EnterScope();
         List<SessionSubscription> subscriptions = [];
-        foreach (var record in records)
+        foreach (var record in stored.Subscriptions)
         {
             if (SessionSubscription.IsInboxFilter(record.Filter))
             {
                 subscriptions.Add(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
             }
-            else if (Listen(record, out var subscription) == ReasonCode.Success)
+            else if (Listen(record, out var subscription) is var refusal && refusal == ReasonCode.Success)
             {
                 subscriptions.Add(subscription!);
+            }
+            else if (TopicFilter.Parse(record.Filter) is { } filter)
+            {
+                subscriptions.Add(new SessionSubscription(record with { Since = Math.Max(record.Since, stored.Position) }, filter) { Refusal = refusal });
             }
         }
 
         _session!.Subscribe([.. subscriptions], end);
-        if (subscriptions.FindAll(static subscription => subscription.Record.RetainedAfter is not null) is [_, ..] unfinished)
+        if (subscriptions.FindAll(static subscription => subscription is { IsHidden: false, Record.RetainedAfter: not null }) is [_, ..] unfinished)
         {
             _session.Pause();
-            _session.Resume(unfinished);
+            _session.Resume(unfinished, until: ulong.MaxValue, end);
         }
     }
 
@@ -151,8 +169,10 @@ internal sealed partial class MqttConnection
         }
 
         var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
+        var hasOlder = retainedEnd > 0 && (readsLog || Array.Exists(session.Subscriptions, static one => one.Record.ReadsLog));
+        var logEnd = hasOlder ? await _account!.Stores.Log.ReadEndAsync() : 0;
         _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));
-        session.Resume(wantRetained, retainedEnd);
+        session.Resume(wantRetained, retainedEnd, logEnd);
     }
 
     private async Task UnsubscribeAsync(UnsubscribePacket packet)

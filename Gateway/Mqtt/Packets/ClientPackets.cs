@@ -149,7 +149,7 @@ internal sealed record SubscribePacket(ushort Id, int Identifier, List<Requested
         List<RequestedFilter> filters = [];
         while (!reader.Rest.IsEmpty)
         {
-            var (filter, options) = (reader.ReadString(), reader.ReadByte());
+            var (filter, options) = (reader.ReadFilter(), reader.ReadByte());
             if ((options & (isVersion5 ? 0xC0 : 0xFC)) != 0 || (options & 3) == 3 || options >> 4 == 3)
             {
                 throw MqttException.Malformed("a subscription has options that do not exist");
@@ -184,7 +184,7 @@ internal sealed record UnsubscribePacket(ushort Id, List<string> Filters)
         List<string> filters = [];
         while (!reader.Rest.IsEmpty)
         {
-            filters.Add(reader.ReadString());
+            filters.Add(reader.ReadFilter());
         }
 
         return filters.Count > 0 ? new(id, filters) : throw MqttException.Violation("an UNSUBSCRIBE has no filter");
@@ -201,8 +201,12 @@ internal readonly record struct AckPacket(PacketKind Kind, ushort Id, ReasonCode
         var reason = isVersion5 && !reader.Rest.IsEmpty ? (ReasonCode)reader.ReadByte() : ReasonCode.Success;
         PropertyReader.Find(reader.ReadProperties(isVersion5 && !reader.Rest.IsEmpty), AllowedProperties.Acknowledgement, Property.User);
         reader.RequireEnd();
-        return new(kind, id, reason);
+        return Allows(kind, (byte)reason) ? new(kind, id, reason) : throw MqttException.Violation("an acknowledgement has a reason that its kind has not");
     }
+
+    private static bool Allows(PacketKind kind, byte reason) => kind is PacketKind.PubAck or PacketKind.PubRec
+        ? reason is 0x00 or 0x10 or 0x80 or 0x83 or 0x87 or 0x90 or 0x91 or 0x97 or 0x99
+        : reason is 0x00 or 0x92;
 }
 
 /// <summary>A client's DISCONNECT.</summary>

@@ -58,6 +58,8 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
 
     public string ReadString() => Encoding.UTF8.GetString(ReadText());
 
+    public string ReadFilter() => ReadString() is { Length: > 0 } filter ? filter : throw MqttException.Malformed("a topic filter is empty");
+
     /// <summary>The bytes of a packet's properties; empty for a client of version 3.1.1, which has none.</summary>
     public ReadOnlySpan<byte> ReadProperties(bool isVersion5) => isVersion5 ? Take(ReadVarInt()) : default;
 

@@ -29,6 +29,9 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
 
     public ClientConnection Connection => connection;
 
+    /// <summary>Whether nothing reaches the client any more. Its last packets may still be read.</summary>
+    public bool IsClosed => connection.IsClosed || connection.Outbound.IsClosed;
+
     public bool HasRoom => connection.PendingBytes < _roomBytes;
 
     public ValueTask WaitForRoomAsync(CancellationToken stopping) => connection.WaitUntilDrainedAsync(_roomBytes, stopping);

@@ -11,14 +11,17 @@ using Bayou.Records;
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
-/// Sends stored messages, from one loop and in this order: the deliveries that the last connection left open, the retained messages of new subscriptions,
-/// and the log. The loop fills a queue from each of these in turn, and sends from it as far as the window allows.
+/// Sends stored messages, from one loop and in this order: the deliveries that the last connection left open, the log up to the last SUBSCRIBE, the retained
+/// messages of new subscriptions, and the rest of the log. The loop fills a queue from each of these in turn, and sends from it as far as the window allows.
 /// </summary>
 internal sealed partial class Session : ILogReader
 {
     private const int MaxQueuedMessages = 1024;
     private const int MaxQueuedBytes = 1 << 20;
     private const int PageLength = 512;
+
+    /// <summary>Most copies of one message for subscriptions with different identifiers. The last copy carries all further identifiers.</summary>
+    private const int MaxCopies = 16;
 
     private readonly int _window;
     private readonly AsyncSignal _wake = new();
@@ -92,13 +95,14 @@ internal sealed partial class Session : ILogReader
     /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
     /// <param name="subscriptions">The subscriptions.</param>
     /// <param name="until">The end of the retained messages once these had begun. They get later ones as new messages.</param>
-    public void Resume(IEnumerable<SessionSubscription> subscriptions, ulong until = ulong.MaxValue)
+    /// <param name="logEnd">The end of the log just after that. Messages up to it may be older than a retained one, and are sent first.</param>
+    public void Resume(IEnumerable<SessionSubscription> subscriptions, ulong until, ulong logEnd)
     {
         lock (_gate)
         {
             foreach (var subscription in subscriptions)
             {
-                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription, until) { After = subscription.Record.RetainedAfter ?? 0 };
+                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription, until, logEnd) { After = subscription.Record.RetainedAfter ?? 0 };
             }
 
             _resumeCount++;
@@ -124,7 +128,8 @@ internal sealed partial class Session : ILogReader
         _stores.Log.Set(this, PatternsOf(subscriptions), end);
     }
 
-    /// <summary>Takes a PUBACK, PUBREC or PUBCOMP. One for a delivery that does not expect it changes nothing.</summary>
+    /// <summary>Takes a PUBACK, PUBREC or PUBCOMP. One for an unknown delivery changes nothing.</summary>
+    /// <exception cref="MqttException">The delivery expects another kind.</exception>
     public void Acknowledge(AckPacket ack)
     {
         lock (_gate)
@@ -143,6 +148,8 @@ internal sealed partial class Session : ILogReader
                 case (PacketKind.PubAck, { Qos: 1 }) or (PacketKind.PubRec, { Qos: 2 }) or (PacketKind.PubComp, { IsReleased: true }):
                     Complete(delivery!);
                     break;
+                case (_, not null) when delivery!.IsOpen:
+                    throw MqttException.Violation("an acknowledgement is of the wrong kind for its message");
             }
 
             if (_queue.Count == 0 && _releases.Count == 0)
@@ -224,12 +231,18 @@ internal sealed partial class Session : ILogReader
         {
             releases = [.. _releases];
             _releases.Clear();
-            while (_queue.TryPeek(out var next) && (next.Qos == 0 || _openCount < _window || next.Again is { Record.IsReleased: true }) && !_isEnded)
+            while (_queue.TryPeek(out var next) && HasRoomFor(next) && !_isEnded)
             {
                 _queuedBytes -= _queue.Dequeue().Message.Payload.Length;
                 if (next.Qos == 0 || TryOpen(next))
                 {
                     batch.Add(next);
+                }
+
+                // The position moves past the message now, so its other copies are noted as deliveries, even if they must wait for the window.
+                foreach (var copy in next.Copies)
+                {
+                    copy.Delivery = copy.Qos > 0 ? AddDelivery(copy) : null;
                 }
 
                 if (next is { Qos: 0, IsRetained: false })
@@ -274,34 +287,41 @@ internal sealed partial class Session : ILogReader
         return true;
     }
 
+    /// <summary>Under the lock: whether the window has room for a message, and there are packet ids for all its copies.</summary>
+    private bool HasRoomFor(Waiting next) => next.Again is { Record.IsReleased: true }
+        || ((next.Qos == 0 || _openCount < _window) && (next.Again is not null || next.IsCopy || _inFlight.Count + next.Copies.Length < ushort.MaxValue));
+
     /// <summary>Under the lock: gives a message its place in the window. False for a delivery that the client has completed meanwhile.</summary>
     private bool TryOpen(Waiting waiting)
     {
-        if (waiting.Again is { } again)
+        var known = waiting.Again ?? waiting.Delivery;
+        if (known is not null && _inFlight.GetValueOrDefault(known.Record.Id) != known)
         {
-            if (_inFlight.GetValueOrDefault(again.Record.Id) != again)
-            {
-                return false;
-            }
-
-            waiting.Delivery = again;
-        }
-        else
-        {
-            do
-            {
-                _lastId = (ushort)((_lastId % ushort.MaxValue) + 1);
-            }
-            while (_inFlight.ContainsKey(_lastId));
-
-            var record = new DeliveryRecord(_lastId, waiting.Message.Sequence, waiting.Qos, waiting.IsRetained);
-            waiting.Delivery = _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount };
-            SaveSoon();
+            return false;
         }
 
+        waiting.Delivery = known ?? AddDelivery(waiting);
         waiting.Delivery.IsOpen = true;
         _openCount++;
         return true;
+    }
+
+    /// <summary>Under the lock: gives a message a packet id.</summary>
+    private Delivery AddDelivery(Waiting waiting)
+    {
+        do
+        {
+            _lastId = (ushort)((_lastId % ushort.MaxValue) + 1);
+        }
+        while (_inFlight.ContainsKey(_lastId));
+
+        SaveSoon();
+        var record = new DeliveryRecord(_lastId, waiting.Message.Sequence, waiting.Qos, waiting.IsRetained)
+        {
+            Identifier = waiting.Identifiers is [var only] ? only : 0,
+            ShowsRetain = waiting is { ShowsRetain: true, IsRetained: false },
+        };
+        return _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount };
     }
 
     /// <summary>Queues one packet; true if a flush is owed.</summary>
@@ -321,7 +341,7 @@ internal sealed partial class Session : ILogReader
         var result = isWanted ? _output.Publish(published, flags, waiting.Identifiers, age) : AppendResult.Refused;
 
         // A closed connection also refuses messages; those must stay for the next connection.
-        if (result == AppendResult.Refused && waiting.Delivery is { } delivery && !_output.Connection.IsClosed)
+        if (result == AppendResult.Refused && waiting.Delivery is { } delivery && !_output.IsClosed)
         {
             lock (_gate)
             {
@@ -369,9 +389,9 @@ internal sealed partial class Session : ILogReader
         {
             fill = _queue.Count > 0 ? null
                 : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
-                : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ReadRetainedAsync(read)
+                : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ContinueRetainedAsync(read)
                 : _resumeCount > 0 ? () => Task.FromResult(EndPause())
-                : _isBehind && _pauseCount == 0 ? CatchUpAsync
+                : _isBehind && _pauseCount == 0 ? () => CatchUpAsync(until: null)
                 : null;
         }
 
@@ -395,12 +415,35 @@ internal sealed partial class Session : ILogReader
             // The client may still hold the packet id of a message that is gone, and would mistake the next message with that id for a duplicate.
             delivery.Record = message is null ? record with { IsReleased = true } : delivery.Record;
             message ??= StoredMessage.None;
-            var waiting = (record.IsRetained ? null : Match(message)) ?? new Waiting(message, message.EncodeSubject());
-            waiting.ShowsRetain |= record.IsRetained;
-            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery });
+            if (!delivery.Record.IsReleased && IsOnlyForHidden(message.EncodeSubject()))
+            {
+                delivery.IsHidden = true;
+                return true;
+            }
+
+            var waiting = (record.IsRetained ? null : Match(message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
+            waiting.ShowsRetain |= record.IsRetained || record.ShowsRetain;
+            waiting.Identifiers = record.Identifier != 0 ? [record.Identifier]
+                : Array.Exists(waiting.Copies, static copy => copy.Identifiers is []) ? []
+                : waiting.Identifiers;
+            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, Copies = [] });
         }
 
         return true;
+    }
+
+    /// <summary>Reads the messages of the log that may be older than the retained ones, and then these.</summary>
+    private Task<bool> ContinueRetainedAsync(RetainedRead read)
+    {
+        bool isDue;
+        lock (_gate)
+        {
+            Advance();
+            isDue = _read >= read.LogEnd;
+            _isBehind |= !isDue;
+        }
+
+        return isDue ? ReadRetainedAsync(read) : CatchUpAsync(read.LogEnd);
     }
 
     private async Task<bool> ReadRetainedAsync(RetainedRead read)
@@ -472,7 +515,8 @@ internal sealed partial class Session : ILogReader
     /// <summary>
     /// Reads the next messages that the session has missed. It takes new messages directly again once a read has covered all that the log offered meanwhile.
     /// </summary>
-    private async Task<bool> CatchUpAsync()
+    /// <param name="until">The last sequence to take during a pause; null outside of one.</param>
+    private async Task<bool> CatchUpAsync(ulong? until)
     {
         SessionSubscription[] subscriptions;
         ulong missed, after;
@@ -486,7 +530,18 @@ internal sealed partial class Session : ILogReader
         var page = patterns.Length == 0 ? new ScanPage([], 0) : await _stores.Log.Stream.ReadNextAsync(patterns, after, PageLength);
         lock (_gate)
         {
-            if (subscriptions == _subscriptions && _pauseCount == 0 && !_isEnded)
+            if (subscriptions != _subscriptions || _isEnded)
+            {
+                return true;
+            }
+
+            if (until is { } last)
+            {
+                var older = Array.FindAll(page.Messages, message => message.Sequence <= last);
+                Array.ForEach(older, TakeFromLog);
+                _read = page.PendingCount == 0 || older.Length < page.Messages.Length ? Math.Max(_read, last) : _read;
+            }
+            else if (_pauseCount == 0)
             {
                 Array.ForEach(page.Messages, TakeFromLog);
                 (_isBehind, _unreadCount) = (page.PendingCount > 0 || (_missed != missed && _missed > _read), page.PendingCount);
@@ -506,20 +561,26 @@ internal sealed partial class Session : ILogReader
         if (Match(message) is { } waiting)
         {
             Enqueue(waiting);
+            foreach (var copy in waiting.Copies)
+            {
+                Enqueue(copy);
+            }
         }
 
         SaveSoon();
     }
 
-    /// <summary>A message of the log is sent once, with the highest QoS and all identifiers of the subscriptions that want it. Null if none does.</summary>
-    private Waiting? Match(StoredMessage message)
+    /// <summary>
+    /// A message of the log is sent once for each subscription identifier, with the highest QoS of the subscriptions that have it. Null if none wants it.
+    /// </summary>
+    private Waiting? Match(StoredMessage message, bool isAgain = false)
     {
         var subject = message.EncodeSubject();
         var (headers, found) = (message.Headers, (Waiting?)null);
         foreach (var subscription in _subscriptions)
         {
             var record = subscription.Record;
-            if (subscription.LogPatterns.Length == 0 || message.Sequence <= record.Since || !subscription.Matches(subject)
+            if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Matches(subject)
                 || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), Key)))
             {
                 continue;
@@ -527,13 +588,30 @@ internal sealed partial class Session : ILogReader
 
             var isInbox = subscription.IsInbox;
             var identifier = isInbox ? (int)(MqttHeaders.ReadNumber(headers, MqttHeaders.Identifier) ?? 0) : record.Identifier;
-            found ??= new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
-            found.Qos = Math.Max(found.Qos, Math.Min(record.Qos, MqttHeaders.ReadQos(headers)));
-            found.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
-            found.Identifiers = identifier == 0 ? found.Identifiers : [.. found.Identifiers, identifier];
+            var copy = found is null ? null : FindCopy(found, identifier);
+            copy ??= found = new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
+            copy.Qos = Math.Max(copy.Qos, Math.Min(record.Qos, MqttHeaders.ReadQos(headers)));
+            copy.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
+            copy.Identifiers = identifier == 0 || copy.Identifiers.Contains(identifier) ? copy.Identifiers : [.. copy.Identifiers, identifier];
         }
 
         return found;
+    }
+
+    /// <summary>Finds or adds the copy of a message for an identifier. Node-RED drops a message that has several.</summary>
+    private static Waiting FindCopy(Waiting first, int identifier)
+    {
+        if (first.Copies.Prepend(first).FirstOrDefault(copy => copy.Identifiers.FirstOrDefault() == identifier) is { } known)
+        {
+            return known;
+        }
+
+        if (first.Copies.Length + 1 < MaxCopies)
+        {
+            first.Copies = [.. first.Copies, new Waiting(first.Message, first.Subject) { IsCopy = true }];
+        }
+
+        return first.Copies[^1];
     }
 
     private void Enqueue(Waiting waiting)
@@ -557,6 +635,12 @@ internal sealed partial class Session : ILogReader
 
         public int[] Identifiers { get; set; } = [];
 
+        /// <summary>The same message for other subscription identifiers. These follow it in the queue.</summary>
+        public Waiting[] Copies { get; set; } = [];
+
+        /// <summary>Whether it is one of another's <see cref="Copies"/>.</summary>
+        public bool IsCopy { get; init; }
+
         /// <summary>The delivery of an earlier connection that it repeats; null for a new one.</summary>
         public Delivery? Again { get; init; }
 
@@ -572,12 +656,17 @@ internal sealed partial class Session : ILogReader
 
         /// <summary>Whether it takes a place in this connection's window.</summary>
         public bool IsOpen { get; set; }
+
+        /// <summary>Whether it waits for a connection that may use its subscription.</summary>
+        public bool IsHidden { get; set; }
     }
 
     /// <summary>The retained messages that a subscription has yet to get.</summary>
-    private sealed class RetainedRead(SessionSubscription subscription, ulong until)
+    private sealed class RetainedRead(SessionSubscription subscription, ulong until, ulong logEnd)
     {
         public ulong Until => until;
+
+        public ulong LogEnd => logEnd;
 
         public SessionSubscription Subscription => subscription;
 

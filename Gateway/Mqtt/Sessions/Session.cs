@@ -188,14 +188,15 @@ internal sealed partial class Session : IDisposable
     private SessionRecord Snapshot()
     {
         Advance();
-        return _record with
+        var next = _queue.FirstOrDefault(static waiting => waiting is { IsRetained: false, Again: null, IsCopy: false });
+        return KeepHidden(_record with
         {
             Subscriptions = RecordSubscriptions(),
-            Position = _queue.FirstOrDefault(static waiting => !waiting.IsRetained && waiting.Again is null) is { } next ? next.Message.Sequence - 1 : _read,
+            Position = next is null ? _read : next.Message.Sequence - 1,
             Sent = [.. _inFlight.Values.OrderBy(static delivery => delivery.Order).Select(static delivery => delivery.Record)],
             LastId = _lastId,
             Received = _received.Count == 0 ? null : new(_received),
-        };
+        });
     }
 
     /// <summary>Under the lock. A session that is not persistent is saved too, since its stored position keeps the log from dropping its messages.</summary>

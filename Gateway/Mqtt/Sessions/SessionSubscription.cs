@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 
@@ -23,7 +24,13 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     public bool IsInbox => IsInboxFilter(record.Filter);
 
     /// <summary>The patterns whose messages come from the log.</summary>
-    public string[] LogPatterns => LogPatternsOf(record, filter);
+    public string[] LogPatterns => IsHidden ? [] : LogPatternsOf(record, filter);
+
+    /// <summary>Why this connection may not use a subscription of its session; <see cref="ReasonCode.Success"/> if it may.</summary>
+    public ReasonCode Refusal { get; init; }
+
+    /// <summary>Whether it delivers nothing on this connection. It stays in the session, and so do the messages that wait for it.</summary>
+    public bool IsHidden => Refusal != ReasonCode.Success;
 
     public static bool IsInboxFilter(string filter) => filter.StartsWith(InboxFilter, StringComparison.Ordinal);
 
@@ -41,7 +48,10 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
             Math.Max(session.Position, reading.Min(static one => (ulong?)one.Since) ?? 0));
     }
 
-    public bool Matches(ReadOnlySpan<byte> subject)
+    public bool Matches(ReadOnlySpan<byte> subject) => !IsHidden && Covers(subject);
+
+    /// <summary>Whether its filter matches a subject, even if it is hidden.</summary>
+    public bool Covers(ReadOnlySpan<byte> subject)
     {
         foreach (var pattern in _patterns)
         {

@@ -100,7 +100,14 @@ internal sealed record SubscriptionRecord
 /// <param name="Qos">The QoS of the delivery.</param>
 /// <param name="IsRetained">Whether it was sent because a subscription began.</param>
 /// <param name="IsReleased">Whether the client has it, so that only PUBREL is sent again.</param>
-internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Qos, bool IsRetained = false, bool IsReleased = false);
+internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Qos, bool IsRetained = false, bool IsReleased = false)
+{
+    /// <summary>Its subscription identifier, if it had exactly one; otherwise 0.</summary>
+    public int Identifier { get; init; }
+
+    /// <summary>Whether a message of the log was sent with the retain flag. The subscription that asked for this may have ended before a repetition.</summary>
+    public bool ShowsRetain { get; init; }
+}
 
 /// <summary>A will, ready to be published.</summary>
 /// <param name="Subject">Its subject.</param>

@@ -196,6 +196,7 @@ public sealed class ClientConnection : SubscriberConnection, ILoginConnection
         }
 
         Permissions = permissions;
+        Dialect?.TakeRights();
     }
 
     void ILoginConnection.Dismiss(ProtocolError notice)

@@ -18,6 +18,9 @@ internal interface IClientDialect : IClientOperationParser, IReadSequel, IMessag
     /// <inheritdoc cref="IPublisher.RefusePublish"/>
     void RefusePublish();
 
+    /// <summary>Called when the connection has got new permissions, under <see cref="ClientSession.RightsGate"/>. Any thread.</summary>
+    void TakeRights();
+
     /// <summary>Called once after the last read. The connection still takes bytes, unless it was aborted.</summary>
     Task EndAsync(ClosedReason reason);
 }

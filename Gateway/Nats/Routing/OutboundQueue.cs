@@ -58,6 +58,9 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         _time = time;
     }
 
+    /// <summary>Whether the queue takes nothing more.</summary>
+    public bool IsClosed => Volatile.Read(ref _isClosed);
+
     /// <summary>Bytes appended and not yet written.</summary>
     public long PendingBytes => Volatile.Read(ref _pendingBytes);
 

@@ -89,7 +89,7 @@ public sealed partial class Device
             return;
         }
 
-        CheckContent(post!, delivery, isStored, hasLeft: admitting.Exists(static one => one.LeavingAt is not null));
+        CheckContent(post!, delivery, isStored);
         if (isStored || delivery.Qos == 0)
         {
             _direct.Allow(post!.Message);
@@ -112,12 +112,11 @@ public sealed partial class Device
         }
     }
 
-    private void CheckContent(Post post, MqttMessage delivery, bool isStored, bool hasLeft)
+    private void CheckContent(Post post, MqttMessage delivery, bool isStored)
     {
         var anomaly = delivery.Topic != post.Topic ? "another topic"
             : delivery.Qos > post.Sent.Qos ? "a higher QoS"
-            : delivery.IsRetained != post.Sent.IsRetained && (isStored || KeepsRetainFlag)
-                ? $"another retain flag{(delivery.IsDuplicate && !delivery.IsRetained && hasLeft ? ", as a repeat after its subscription has ended" : "")}"
+            : delivery.IsRetained != post.Sent.IsRetained && (isStored || KeepsRetainFlag) ? "another retain flag"
             : !Hello.IsVersion5 ? null
             : !Lasting(delivery).SequenceEqual(Lasting(post.Sent)) ? "other properties"
             : (delivery.NumberOf(PropertyKind.MessageExpiry) ?? long.MaxValue) > post.Sent.NumberOf(PropertyKind.MessageExpiry) ? "a longer expiry"

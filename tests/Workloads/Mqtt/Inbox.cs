@@ -10,7 +10,10 @@ public sealed class Inbox
     private static readonly TimeSpan AckTime = TimeSpan.FromSeconds(4);
 
     private readonly Fleet _fleet;
-    private readonly OrderedDictionary<Post, (MqttConnection On, int Qos, TimeSpan At)> _arrivals = [];
+    private readonly OrderedDictionary<Post, (MqttConnection On, TimeSpan At)> _arrivals = [];
+
+    /// <summary>The last delivery of each message for each filter that has an identifier, and under an empty text for the others.</summary>
+    private readonly Dictionary<(Post Post, string Filter), (MqttConnection On, int Qos)> _copies = [];
 
     public Inbox(Fleet fleet, string name, bool isShared = false)
     {
@@ -32,7 +35,8 @@ public sealed class Inbox
         Owed.Allow(post.Message);
         Owed.Receive(delivery.Payload, $"with QoS {delivery.Qos} as {device.Name} at {connection.Server}", delivery.IsDuplicate);
         Owed.Finish(post.Message, device.Name);
-        if (_arrivals.TryGetValue(post, out var former) && post.IsStoredOnce && post.Site == device.Site)
+        var copy = (post, IsShared ? "" : device.Subscriptions.FindFilter(delivery.NumberOf(PropertyKind.SubscriptionIdentifier)));
+        if (_copies.TryGetValue(copy, out var former) && post.IsStoredOnce && post.Site == device.Site)
         {
             if (former.Qos == 2 && delivery.Qos == 2)
             {
@@ -44,13 +48,14 @@ public sealed class Inbox
             }
         }
 
-        _arrivals[post] = (connection, delivery.Qos, _fleet.World.Now);
+        _copies[copy] = (connection, delivery.Qos);
+        _arrivals[post] = (connection, _fleet.World.Now);
     }
 
     /// <summary>Takes the acks for stored that a device sent at once, on a connection that went on while nothing failed. MQTT confirms none.</summary>
     public void ConfirmAcks()
     {
-        foreach (var (post, (connection, _, at)) in _arrivals)
+        foreach (var (post, (connection, at)) in _arrivals)
         {
             if (!IsShared && post.IsStoredOnce && post.Site == Devices[0].Site && !connection.WasSlow && !(connection.EndedAt < at + AckTime)
                 && _fleet.WasSteady(post.Site, at, at + AckTime))

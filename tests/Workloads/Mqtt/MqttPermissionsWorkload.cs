@@ -14,9 +14,6 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
     /// <summary>The devices that have met a mistyped permission to subscribe.</summary>
     private readonly HashSet<Device> _met = [];
 
-    /// <summary>Those of them that only connected meanwhile, and have not subscribed again, with the time at which the permission was back.</summary>
-    private readonly Dictionary<Device, TimeSpan> _trusting = [];
-
     public override bool Fits => base.Fits && World.HasAccounts;
 
     public override double Share => 0.25;
@@ -36,8 +33,6 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             var valve = AddDevice("valve", Random.Pick<uint>(0, Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), login: login);
             (valve.Denied, valve.SubscribesAgain) = (new MqttFilter($"{Root}/secret/#", Qos: 0), Random.Chance(0.2));
             valve.Subscriptions.Add(new MqttFilter($"{Root}/{Random.Pick("#", "+/+", "command/+")}", Random.Next(1, 3)));
-            valve.Inbox.Owed.Circumstance = message =>
-                _trusting.TryGetValue(valve, out var since) && message.SentAt >= since ? "after its device connected while a permission was mistyped" : null;
             _restricted.Add(valve);
         }
 
@@ -69,7 +64,7 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
 
             sleeper.Line.Leave(Ending.Goodbye, TimeSpan.FromSeconds(0.2) + (length * Random.NextDouble()));
             await World.WaitAsync(0.1);
-            var (from, connected) = (World.Now, _restricted.FindAll(device => device.WasConnected(World.Now, World.Now)));
+            var from = World.Now;
             _restricted.ForEach(device => device.Subscriptions.MayBeRefused = isTypo);
             allowed.Clear();
             allowed.Add($"{Root}s.>");
@@ -87,13 +82,13 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             Tell($"has put the permission to {right} back");
             if (isTypo)
             {
-                ExcuseDenied(right, from, connected);
+                ExcuseDenied(right, from);
             }
         }
     }
 
     /// <summary>Excuses what the manual lets a missing permission remove.</summary>
-    private void ExcuseDenied(string right, TimeSpan from, List<Device> connected)
+    private void ExcuseDenied(string right, TimeSpan from)
     {
         if (right == "publish")
         {
@@ -109,18 +104,13 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
                 continue;
             }
 
-            // A client that is connected at a reload loses its subscriptions. One that is told that its session is present has no reason to ask again.
-            _met.Add(device);
-            device.Inbox.Excuse("its user had no permission for it");
-            if (connected.Contains(device) || device.SubscribesAgain || !device.Subscriptions.AreSettled)
+            // A session that lasts keeps its subscriptions and their messages. A device without one asks again for what it was refused.
+            if (!device.IsLasting || !device.Subscriptions.AreSettled)
             {
+                _met.Add(device);
+                device.Inbox.Excuse("its user had no permission for it");
                 device.Subscriptions.Renew(areGone: false);
                 device.Subscriptions.Ask();
-                _trusting.Remove(device);
-            }
-            else
-            {
-                _trusting.TryAdd(device, World.Now);
             }
         }
     }

@@ -20,6 +20,9 @@ public sealed class Subscriptions(MqttClient client, Action<Subscription> left)
 
     private World World => client.World;
 
+    /// <summary>The filter of a subscription identifier; empty for none.</summary>
+    public string FindFilter(long? identifier) => identifier is { } number ? _all[(int)number - 1].Filter.Text : "";
+
     /// <summary>Subscribes, which replaces a subscription with the same filter.</summary>
     public void Add(MqttFilter filter)
     {
