@@ -433,8 +433,15 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>Reads the messages of the log that may be older than the retained ones, and then these.</summary>
-    private Task<bool> ContinueRetainedAsync(RetainedRead read)
+    private async Task<bool> ContinueRetainedAsync(RetainedRead read)
     {
+        if (read.Until == ulong.MaxValue)
+        {
+            // An earlier connection has begun this read. What is retained from now on comes as a new message.
+            read.Until = await _stores.Retained.ReadEndAsync();
+            read.LogEnd = await _stores.Log.ReadEndAsync();
+        }
+
         bool isDue;
         lock (_gate)
         {
@@ -443,7 +450,7 @@ internal sealed partial class Session : ILogReader
             _isBehind |= !isDue;
         }
 
-        return isDue ? ReadRetainedAsync(read) : CatchUpAsync(read.LogEnd);
+        return isDue ? await ReadRetainedAsync(read) : await CatchUpAsync(read.LogEnd);
     }
 
     private async Task<bool> ReadRetainedAsync(RetainedRead read)
@@ -664,9 +671,9 @@ internal sealed partial class Session : ILogReader
     /// <summary>The retained messages that a subscription has yet to get.</summary>
     private sealed class RetainedRead(SessionSubscription subscription, ulong until, ulong logEnd)
     {
-        public ulong Until => until;
+        public ulong Until { get; set; } = until;
 
-        public ulong LogEnd => logEnd;
+        public ulong LogEnd { get; set; } = logEnd;
 
         public SessionSubscription Subscription => subscription;
 
