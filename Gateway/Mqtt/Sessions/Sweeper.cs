@@ -23,13 +23,16 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Sweeps in a row in which a connected client must have acknowledged nothing before its messages are dropped.</summary>
     private const int StuckSweeps = 12;
 
-    /// <summary>Most subjects that one sweep purges one by one, while an old message keeps the log from being cut at its beginning.</summary>
-    private const int MaxPurgedSubjects = 256;
+    /// <summary>Subjects that are purged at the same time, while an old message keeps the log from being cut at its beginning.</summary>
+    private const int PurgesAtOnce = 256;
 
     /// <summary>Sweeps between two comparisons of the number of sessions with that in their stream.</summary>
     private const int RecountSweeps = 24;
 
     private const int PageLength = 1024;
+
+    /// <summary>After this time a sweep leaves further subjects to the next, so that wills are not held up.</summary>
+    private static readonly TimeSpan PurgeTime = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, Entry> _sessions = new(StringComparer.Ordinal);
     private readonly PatternTree<Entry> _index = new();
@@ -40,6 +43,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     /// <summary>The ends of the log at the last two sweeps.</summary>
     private (ulong Former, ulong Last) _ends;
+
+    /// <summary>The subjects that kept messages when they were last purged, with the sequence up to which that was.</summary>
+    private Dictionary<string, ulong> _purged = [];
 
     private int _sweepCount;
 
@@ -106,6 +112,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     private async Task TendSessionsAsync()
     {
         var (now, away) = (stores.Sessions.Now, 0);
+        var longest = settings.Options.Mqtt.MaxSessionExpiry is { Ticks: > 0 } limit ? (uint?)Math.Min(uint.MaxValue, Math.Ceiling(limit.TotalSeconds)) : null;
         var reachable = new Dictionary<string, bool>(StringComparer.Ordinal);
         List<Func<Task>> work = [];
         foreach (var (key, entry) in _sessions)
@@ -128,6 +135,10 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             else if (entry.End <= now)
             {
                 work.Add(() => ExpireAsync(entry));
+            }
+            else if (entry.Left + (1000L * longest) <= now)
+            {
+                work.Add(() => ShortenAsync(entry, longest!.Value));
             }
             else
             {
@@ -162,6 +173,20 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         lock (_sessions)
         {
             Forget(entry.Session.Key);
+        }
+    }
+
+    /// <summary>Ends a session that has been away for longer than <c>max_session_expiry</c>, which was higher or not set when its client left.</summary>
+    private async Task ShortenAsync(Entry entry, uint expiry)
+    {
+        var stored = await stores.Sessions.ReadAsync(entry.Session.Key);
+        if (stored.Record is null)
+        {
+            await ExpireAsync(entry);
+        }
+        else if (stored.Version == entry.Session.Version)
+        {
+            await AbandonAsync(stored, stored.Record with { Expiry = expiry });
         }
     }
 
@@ -203,20 +228,36 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             await stores.Log.Stream.PurgeAsync(new StreamPurge(Before: keep));
         }
 
+        // Cutting the beginning is much cheaper, so subjects are purged one by one only once a message has held the log for a whole sweep.
         var behind = subjects.FindAll(subject => subject.Floor >= keep);
-        var isHeld = keep <= _ends.Former;
-        foreach (var subject in isHeld ? behind.OrderByDescending(static subject => subject.Count).Take(MaxPurgedSubjects) : [])
-        {
-            await stores.Log.Stream.PurgeAsync(new StreamPurge(subject.Name, Before: subject.Floor + 1));
-        }
-
-        var isDone = behind.Count == 0 || (isHeld && behind.Count <= MaxPurgedSubjects);
+        var isDone = (behind.Count == 0 || keep <= _ends.Former) && await PurgeSubjectsAsync(behind);
         foreach (var (entry, _) in loads.Where(load => load.Value > settings.Options.Mqtt.MaxWaiting))
         {
             isDone &= await LimitAsync(entry);
         }
 
         return isDone;
+    }
+
+    /// <summary>Purges each subject up to its floor, unless that has not moved since the last time; false if the time was too short for all.</summary>
+    private async Task<bool> PurgeSubjectsAsync(List<LogSubject> subjects)
+    {
+        var (known, begun) = (_purged, stores.Time.GetTimestamp());
+        _purged = subjects.Where(subject => known.GetValueOrDefault(subject.Name) == subject.Floor)
+            .ToDictionary(static subject => subject.Name, static subject => subject.Floor, StringComparer.Ordinal);
+        var due = subjects.Where(subject => !_purged.ContainsKey(subject.Name)).OrderByDescending(static subject => subject.Count).ToList();
+        foreach (var page in due.Chunk(PurgesAtOnce))
+        {
+            if (stores.Time.GetElapsedTime(begun) > PurgeTime)
+            {
+                return false;
+            }
+
+            await Task.WhenAll(page.Select(subject => stores.Log.Stream.PurgeAsync(new StreamPurge(subject.Name, Before: subject.Floor + 1))));
+            Array.ForEach(page, subject => _purged[subject.Name] = subject.Floor);
+        }
+
+        return true;
     }
 
     /// <summary>The subjects of the log, and for each session the number of messages that it may be waiting for at most.</summary>
@@ -298,7 +339,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public Entry(StoredSession session)
         {
             var record = session.Record!;
-            (Session, End) = (record is { Server: null, Will: null } ? session with { Record = null } : session, record.End);
+            (Session, End, Left) = (record is { Server: null, Will: null } ? session with { Record = null } : session, record.End, record.Left);
             (Patterns, var position) = SessionSubscription.ReadingOf(record);
             Floor = record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
                 .Append(position).Min();
@@ -309,6 +350,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <inheritdoc cref="SessionRecord.End"/>
         public long? End { get; }
+
+        /// <inheritdoc cref="SessionRecord.Left"/>
+        public long Left { get; }
 
         public string[] Patterns { get; }
 
