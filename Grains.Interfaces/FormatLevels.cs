@@ -57,6 +57,9 @@ public static class FormatLevels
     /// <summary>The lists of other clusters' streams; streams that come from another cluster, or go there.</summary>
     public const int SuperClusters = 4;
 
+    /// <summary>Shared subscriptions of MQTT with a stored position. An older server would keep delivering their messages as a queue group.</summary>
+    public const int SharedSubscriptions = 5;
+
     /// <summary>Backups that pin all channels at one moment. Pins are never stored, so it is enough that the silos know the level.</summary>
     public const int Moments = 5;
 

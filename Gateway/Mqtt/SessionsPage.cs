@@ -2,6 +2,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Shared.Calls;
@@ -45,12 +46,15 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         return new SessionReport(
             record.ClientId,
             record.Server,
-            record.Server is null ? TimeOf(record.Left) : null,
+            record is { Server: null, Share: null } ? TimeOf(record.Left) : null,
             record.End is { } end ? TimeOf(end) : null,
             [.. record.Subscriptions.Where(static one => !SessionSubscription.IsInboxFilter(one.Filter)).Select(static one => new Filter(one.Filter, one.Qos))],
-            record.Sent.Length,
+            record.Sent.Length + (record.Share?.ListOpen().Count() ?? 0),
             page is null ? 0 : page.PendingCount + (ulong)page.Messages.Length);
     }
+
+    /// <summary>A shared subscription is listed with its filter in place of a client id.</summary>
+    private static string KeyOf(string clientId) => TopicFilter.IsShared(clientId) ? SharedSubscription.KeyOf(clientId) : SessionStore.KeyOf(clientId);
 
     private static string TimeOf(long milliseconds) => GoFormat.Time(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
 
@@ -68,7 +72,7 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         }
 
         var (sessions, hasMore) = query["mqtt_client"].ToString() is { Length: > 0 } clientId
-            ? ([await stores.Sessions.ReadAsync(SessionStore.KeyOf(clientId))], false)
+            ? ([await stores.Sessions.ReadAsync(KeyOf(clientId))], false)
             : await stores.Sessions.ListAsync(after, limit);
         var records = sessions.Select(static session => session.Record).OfType<SessionRecord>().Where(record => !(record.End <= stores.Sessions.Now));
         var reports = await Task.WhenAll(records.Select(record => DescribeAsync(stores, record)));

@@ -181,23 +181,25 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
             await publisher.PublishAsync($"{_topic}/a", $"{number}", qos: 2);
         }
 
-        await publisher.PublishAsync(_topic, "end");
         List<int>[] shares = [[], []];
         foreach (var (index, member) in members.Index())
         {
-            // Nothing is acknowledged, so with QoS 1 all comes again on the next connection.
-            using var reader = qos == 0 ? member : await ConnectAsync(bayou.Port, hellos[index]);
-            while (await reader.ReceiveAsync() is { Payload: not "end" } message)
+            // The members take turns.
+            while (shares[index].Count < 20)
             {
+                var message = await member.ReceiveAsync();
                 Assert.Equal(($"{_topic}/a", qos), (message.Topic, message.Qos));
                 shares[index].Add(int.Parse(message.Payload));
             }
-
-            member.Dispose();
         }
 
         Assert.Equal(Enumerable.Range(0, 40), shares.SelectMany(static share => share).Order());
-        Assert.All(shares, Assert.NotEmpty);
+        await publisher.PublishAsync(_topic, "end");
+        foreach (var member in members)
+        {
+            Assert.Equal("end", await member.TakeAsync());
+            member.Dispose();
+        }
     }
 
     /// <summary>v5 4.8.2-4 4.8.2-5 4.8.2-6.</summary>

@@ -90,12 +90,23 @@ internal sealed partial class MqttConnection
 
         // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.
         var end = Array.Exists(stored.Record!.Subscriptions, static one => one.ReadsLog) ? await account.Stores.Log.ReadEndAsync() : 0;
+        var hasShares = Array.Exists(stored.Record.Subscriptions, static one => TopicFilter.IsShared(one.Filter));
+        if (hasShares)
+        {
+            await PrepareSharesAsync();
+        }
+
         _output.Hold();
         var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail)
         {
             MaxHiddenLag = Options.Mqtt.MaxWaiting,
         };
         Resubscribe(stored.Record, end);
+        if (hasShares)
+        {
+            await UpdateSharesAsync(isResumed: true);
+        }
+
         _output.Send(PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, isPresent, properties));
         _isAccepted = true;
         _output.Release();

@@ -29,6 +29,12 @@ internal sealed partial class MqttConnection
             return AppendResult.Refused;
         }
 
+        if (subscription.QueueGroup is not null && _storesShares == true && IsInLog(message))
+        {
+            // The shared subscription deals it from the log. A refusal would make the queue group try every other member.
+            return AppendResult.Queued;
+        }
+
         if (!record.ReadsLog || !IsInLog(message))
         {
             return _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
@@ -107,6 +113,12 @@ internal sealed partial class MqttConnection
             throw MqttException.Violation("a shared subscription does not want its own messages");
         }
 
+        var hasShares = packet.Filters.Exists(static one => TopicFilter.IsShared(one.Filter));
+        if (hasShares)
+        {
+            await PrepareSharesAsync();
+        }
+
         // Start reading the log before the core subscriptions begin, since they skip the messages that are in it.
         var readsLog = packet.Filters.Exists(static one => one.Qos > 0);
         var end = readsLog ? await _account!.Stores.Log.ReadEndAsync() : 0;
@@ -168,6 +180,11 @@ internal sealed partial class MqttConnection
             await session.SaveAsync();
         }
 
+        if (hasShares)
+        {
+            await UpdateSharesAsync(isResumed: false);
+        }
+
         var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
         var hasOlder = retainedEnd > 0 && (readsLog || Array.Exists(session.Subscriptions, static one => one.Record.ReadsLog));
         var logEnd = hasOlder ? await _account!.Stores.Log.ReadEndAsync() : 0;
@@ -204,6 +221,11 @@ internal sealed partial class MqttConnection
             await session.SaveAsync();
         }
 
+        if (_storesShares is not null && packet.Filters.Exists(TopicFilter.IsShared))
+        {
+            await UpdateSharesAsync(isResumed: false);
+        }
+
         _output!.Send(PacketWriter.UnsubAck(_isVersion5, packet.Id, results));
     }
 
@@ -237,7 +259,7 @@ internal sealed partial class MqttConnection
                 var error = known is null ? client.CheckSubscribe(subject, group, sid) : ProtocolError.None;
                 if (error == ProtocolError.None)
                 {
-                    var core = known ?? new ClientSubscription(Connection, subject, group, sid);
+                    var core = known ?? new ClientSubscription(Connection, subject, QueueGroupOf(group, record.Filter), sid);
                     core.Options = record;
                     Connection.Subscriptions.TryAdd(core);
                     granted.Add(pattern);

@@ -274,6 +274,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         _isBusy = true;
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);
         await session.StopAsync();
+        await LeaveSharesAsync(session);
         try
         {
             await _account!.Owners.LeaveAsync(session, exception => LogNotSaved(logger, Connection, Describe(exception)));

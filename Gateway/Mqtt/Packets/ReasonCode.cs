@@ -34,6 +34,9 @@ internal sealed class MqttException(ReasonCode reason, string message) : Excepti
 {
     public ReasonCode Reason => reason;
 
+    /// <summary>Whether a stream has refused a message for lack of room, so that it is surely not stored.</summary>
+    public bool IsStoreFull { get; init; }
+
     public static MqttException Malformed(string message) => new(ReasonCode.MalformedPacket, message);
 
     public static MqttException Violation(string message) => new(ReasonCode.ProtocolError, message);

@@ -28,7 +28,8 @@ internal sealed partial class MqttAccount : IDisposable
     {
         (_api, _services, _prepare, Stores) = (api, services, new(MoveSessionsAsync), new AccountStores(account, streams, services));
         Owners = new SessionOwners(Stores, server);
-        Sweeper = new Sweeper(Stores, Owners, settings, services.Logger);
+        Shares = new SharedSubscriptions(Stores, Owners, api, services.Logger);
+        Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);
         _subscriptions =
         [
             account.Router.Subscribe(AccountStores.CopySubjects, Stores),
@@ -36,6 +37,7 @@ internal sealed partial class MqttAccount : IDisposable
                 ? [account.Router.Subscribe(AccountStores.CopySubjects, Stores, scope: InterestScope.OtherClusters)]
                 : (InternalSubscription[])[],
             .. Owners.Subjects.Select(subject => account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), Owners, scope: InterestScope.Cluster)),
+            account.Router.Subscribe(Encoding.UTF8.GetBytes(Shares.Subject), Shares, scope: InterestScope.Cluster),
         ];
         _ = Task.Run(() => SweepAsync(_stopping.Token));
     }
@@ -43,6 +45,8 @@ internal sealed partial class MqttAccount : IDisposable
     public AccountStores Stores { get; }
 
     public SessionOwners Owners { get; }
+
+    public SharedSubscriptions Shares { get; }
 
     public Sweeper Sweeper { get; }
 
@@ -79,7 +83,9 @@ internal sealed partial class MqttAccount : IDisposable
             try
             {
                 await PrepareAsync();
+                Shares.Tend();
                 await Sweeper.SweepAsync();
+                await Shares.UpgradeAsync();
                 failures = 0;
             }
             catch (Exception exception)

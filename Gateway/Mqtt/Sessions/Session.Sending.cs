@@ -152,7 +152,7 @@ internal sealed partial class Session : ILogReader
                     throw MqttException.Violation("an acknowledgement is of the wrong kind for its message");
             }
 
-            if (_queue.Count == 0 && _releases.Count == 0)
+            if (_queue.Count == 0 && _releases.Count == 0 && !_members.Exists(static member => member.HasUnread))
             {
                 return;
             }
@@ -249,6 +249,7 @@ internal sealed partial class Session : ILogReader
                 {
                     // No ack will follow that moves the stored position past it.
                     SaveSoon();
+                    next.Member?.Complete(next.Message.Sequence);
                 }
             }
         }
@@ -321,7 +322,7 @@ internal sealed partial class Session : ILogReader
             Identifier = waiting.Identifiers is [var only] ? only : 0,
             ShowsRetain = waiting is { ShowsRetain: true, IsRetained: false },
         };
-        return _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount };
+        return _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount, Member = waiting.Member };
     }
 
     /// <summary>Queues one packet; true if a flush is owed.</summary>
@@ -335,7 +336,7 @@ internal sealed partial class Session : ILogReader
 
         var published = new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers, Payload = message.Payload };
         var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
-        var age = life is null ? 0 : (uint)Math.Max(0, (_stores.Sessions.Now - UnixTime.FromNanoseconds(message.Timestamp).ToUnixTimeMilliseconds()) / 1000);
+        var age = life is null ? 0 : AgeOf(message);
         var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: waiting.Again is not null);
         var isWanted = (waiting.Again is not null || !(age >= life && age > 0)) && MayReceive(published);
         var result = isWanted ? _output.Publish(published, flags, waiting.Identifiers, age) : AppendResult.Refused;
@@ -351,6 +352,10 @@ internal sealed partial class Session : ILogReader
 
         return _output.Settle(result);
     }
+
+    /// <summary>The seconds for which a message has waited.</summary>
+    private uint AgeOf(StoredMessage message) =>
+        (uint)Math.Max(0, (_stores.Sessions.Now - UnixTime.FromNanoseconds(message.Timestamp).ToUnixTimeMilliseconds()) / 1000);
 
     /// <summary>Whether the client's user may have a stored message. If so, it may also answer it.</summary>
     private bool MayReceive(in PublishedMessage message) => _output.Connection.Permissions is not { } permissions
@@ -377,6 +382,7 @@ internal sealed partial class Session : ILogReader
         {
             _inFlight.Remove(delivery.Record.Id);
             _openCount -= delivery.IsOpen ? 1 : 0;
+            delivery.Member?.Complete(delivery.Record.Sequence);
             SaveSoon();
         }
     }
@@ -391,6 +397,7 @@ internal sealed partial class Session : ILogReader
                 : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
                 : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ContinueRetainedAsync(read)
                 : _resumeCount > 0 ? () => Task.FromResult(EndPause())
+                : TakeShareTurn() is { } member ? () => ReadShareAsync(member)
                 : _isBehind && _pauseCount == 0 ? () => CatchUpAsync(until: null)
                 : null;
         }
@@ -651,6 +658,9 @@ internal sealed partial class Session : ILogReader
         /// <summary>The delivery of an earlier connection that it repeats; null for a new one.</summary>
         public Delivery? Again { get; init; }
 
+        /// <summary>The membership through which a shared subscription has dealt it; null for any other message.</summary>
+        public ShareMember? Member { get; init; }
+
         /// <summary>Set when it leaves the queue, unless it has QoS 0.</summary>
         public Delivery? Delivery { get; set; }
     }
@@ -660,6 +670,9 @@ internal sealed partial class Session : ILogReader
         public DeliveryRecord Record { get; set; } = record;
 
         public long Order { get; init; }
+
+        /// <inheritdoc cref="Waiting.Member"/>
+        public ShareMember? Member { get; init; }
 
         /// <summary>Whether it takes a place in this connection's window.</summary>
         public bool IsOpen { get; set; }

@@ -19,6 +19,9 @@ internal sealed partial class Session : IDisposable
     private readonly SharedCall<bool> _save;
     private readonly Dictionary<ushort, long> _received;
 
+    /// <summary>The version of the record when this connection claimed it.</summary>
+    private readonly ulong _epoch;
+
     /// <summary>The fields of the record that only a CONNECT and a DISCONNECT change.</summary>
     private SessionRecord _record;
 
@@ -38,7 +41,7 @@ internal sealed partial class Session : IDisposable
     {
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
-        IsPersistent = _record.Expiry > 0;
+        (IsPersistent, _epoch) = (_record.Expiry > 0, stored.Version);
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -188,12 +191,12 @@ internal sealed partial class Session : IDisposable
     private SessionRecord Snapshot()
     {
         Advance();
-        var next = _queue.FirstOrDefault(static waiting => waiting is { IsRetained: false, Again: null, IsCopy: false });
+        var next = _queue.FirstOrDefault(static waiting => waiting is { IsRetained: false, Again: null, IsCopy: false, Member: null });
         return KeepHidden(_record with
         {
             Subscriptions = RecordSubscriptions(),
             Position = next is null ? _read : next.Message.Sequence - 1,
-            Sent = [.. _inFlight.Values.OrderBy(static delivery => delivery.Order).Select(static delivery => delivery.Record)],
+            Sent = [.. _inFlight.Values.Where(static one => one.Member is null).OrderBy(static one => one.Order).Select(static one => one.Record)],
             LastId = _lastId,
             Received = _received.Count == 0 ? null : new(_received),
         });

@@ -41,6 +41,11 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>The patterns by which a stored session reads the log, and the sequence after which it goes on.</summary>
     public static (string[] Patterns, ulong Position) ReadingOf(SessionRecord session)
     {
+        if (session.Share is { Members.Length: > 0 })
+        {
+            return (TopicFilter.Parse(session.ClientId)!.Patterns, session.Position);
+        }
+
         var reading = session.Subscriptions.Select(static one => (one.Since, Patterns: LogPatternsOf(one, TopicFilter.Parse(one.Filter))))
             .Where(static one => one.Patterns.Length > 0).ToList();
         return (

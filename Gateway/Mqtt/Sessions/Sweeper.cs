@@ -15,7 +15,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// no session waits for. It follows the changes of the sessions, so one that is away is not read again. Every server runs one; they need not agree, since
 /// each change names the version that it replaces. One sweep at a time.
 /// </summary>
-internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners, CurrentSettings settings, ILogger logger)
+internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners, SharedSubscriptions shares, CurrentSettings settings, ILogger logger)
 {
     /// <summary>Sweeps in a row in which a server must be out of reach. A route that is made again takes less.</summary>
     private const int LostSweeps = 3;
@@ -117,7 +117,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         List<Func<Task>> work = [];
         foreach (var (key, entry) in _sessions)
         {
-            if (entry.Session.Record?.Server is { } server)
+            if (entry.Session.Record is { Share.Members.Length: > 0 } share)
+            {
+                TendMembers(key, share);
+            }
+            else if (entry.Session.Record?.Server is { } server)
             {
                 var isConnected = server == owners.Server ? owners.Find(key) is not null
                     : reachable.TryGetValue(server, out var known) ? known
@@ -173,6 +177,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         lock (_sessions)
         {
             Forget(entry.Session.Key);
+
+            // The stream removes a record without a new version, and the session's messages must go all the same.
+            _trimmed = entry.Patterns.Length > 0 ? default : _trimmed;
         }
     }
 
@@ -306,7 +313,8 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var page = await stores.Log.Stream.ScanAsync(entry.Patterns, position, count: 1);
         var count = page.Messages.Length + (long)page.PendingCount;
         entry.StuckCount = count > max ? entry.StuckCount + 1 : 0;
-        if (count <= max || (record.Server is not null && entry.StuckCount < StuckSweeps))
+        var isConnected = record.Server is not null || record.Share?.Members.Any(static member => member.Server is not null) == true;
+        if (count <= max || (isConnected && entry.StuckCount < StuckSweeps))
         {
             return count <= max;
         }
@@ -339,10 +347,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public Entry(StoredSession session)
         {
             var record = session.Record!;
-            (Session, End, Left) = (record is { Server: null, Will: null } ? session with { Record = null } : session, record.End, record.Left);
+            (Session, End, Left) = (record is { Server: null, Will: null, Share: null } ? session with { Record = null } : session, record.End, record.Left);
             (Patterns, var position) = SessionSubscription.ReadingOf(record);
             Floor = record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
-                .Append(position).Min();
+                .Concat(record.Share?.ListOpen().Select(static sequence => sequence - 1) ?? []).Append(position).Min();
+            SharedFilters = [.. record.Subscriptions.Where(static one => one.Qos > 0).Select(static one => one.Filter).Where(TopicFilter.IsShared)];
         }
 
         /// <summary>Without its record if the client is away and has left no will, since such sessions are many.</summary>
@@ -355,6 +364,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public long Left { get; }
 
         public string[] Patterns { get; }
+
+        /// <summary>The shared subscriptions whose messages wait for the session while it is away.</summary>
+        public string[] SharedFilters { get; }
 
         /// <summary>The session needs no message of the log up to this sequence.</summary>
         public ulong Floor { get; }

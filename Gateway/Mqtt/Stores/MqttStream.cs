@@ -90,7 +90,10 @@ internal sealed class MqttStream : IPubAckWriter
             (var sequence, null) => sequence,
             (_, { Reason: PublishRefusal.Duplicate } first) => first.Sequence,
             (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
-            (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}"),
+            (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}")
+            {
+                IsStoreFull = verdict.Reason is PublishRefusal.TooManyBytes or PublishRefusal.TooManyMessages or PublishRefusal.AccountFull,
+            },
         };
     }
 

@@ -62,6 +62,7 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
         return record with
         {
             Position = Math.Min(record.Position, Log),
+            Share = record.Share?.UpTo(Log),
             Sent =
             [
                 .. record.Sent.Where(sent => !bounds.IsBeyond(sent) || sent.Qos == 2)

@@ -41,6 +41,9 @@ internal sealed record SessionRecord
     /// </summary>
     public Dictionary<ushort, long>? Received { get; init; }
 
+    /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
+    public ShareRecord? Share { get; init; }
+
     /// <summary>When the will of a client that is away is published; null if there is none, or the client is connected.</summary>
     [JsonIgnore]
     public long? WillDue => Server is null && Will is not null ? Left + (1000L * Math.Min(Will.Delay, Expiry)) : null;
@@ -55,6 +58,7 @@ internal sealed record SessionRecord
         Log = log,
         Position = 0,
         Sent = [],
+        Share = Share?.UpTo(0),
         Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0 }),
     };
 

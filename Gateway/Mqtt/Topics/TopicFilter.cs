@@ -7,16 +7,18 @@ namespace Bayou.Gateway.Mqtt.Topics;
 
 /// <summary>A topic filter as NATS understands it.</summary>
 /// <param name="Patterns">Its pattern. A filter that ends with <c>#</c> also matches the level above, which takes a second one.</param>
-/// <param name="Group">The queue group of a shared subscription; null for any other.</param>
+/// <param name="Group">The share name of a shared subscription, as a queue group; null for any other.</param>
 internal sealed record TopicFilter(string[] Patterns, string? Group)
 {
     private const string Shared = "$share/";
+
+    public static bool IsShared(string filter) => filter.StartsWith(Shared, StringComparison.Ordinal);
 
     /// <summary>Null for a text that is no filter.</summary>
     public static TopicFilter? Parse(string filter)
     {
         string? group = null;
-        if (filter.StartsWith(Shared, StringComparison.Ordinal))
+        if (IsShared(filter))
         {
             if (filter[Shared.Length..].Split('/', 2) is not [{ Length: > 0 } name, var rest] || name.AsSpan().ContainsAny('+', '#'))
             {

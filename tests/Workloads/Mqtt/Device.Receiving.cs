@@ -66,7 +66,8 @@ public sealed partial class Device
     /// <summary>Excuses the messages of a subscription, except those that another one has been owed all along.</summary>
     private void OnLeft(Subscription subscription)
     {
-        if (subscription.GrantedAt is not null)
+        // The messages of a shared subscription go to its other members.
+        if (subscription.GrantedAt is not null && !Inbox.IsShared)
         {
             Inbox.Excuse($"{Name} ends {subscription.Filter.Text}", post => subscription.Filter.Matches(post.Topic) && !Subscriptions.All.Any(
                 other => other.IsActive && other.Filter.Qos > 0 && other.GrantedAt < post.Message.SentAt && other.Filter.Matches(post.Topic)));

@@ -65,19 +65,7 @@ public sealed class Inbox
         }
     }
 
-    /// <summary>Reports an anomaly that the circumstances of a loss have no part in.</summary>
     public void Report(string anomaly, Post post) => _fleet.Ledger.Report($"{Owed.Kind}: {anomaly}", $"{post.Message} at {Owed.Name}", post.Message);
-
-    /// <summary>Reports losses soon if each has a circumstance, since to wait out the world's patience for them would double the cost of a world.</summary>
-    public async Task CloseExplainedAsync()
-    {
-        var deadline = _fleet.World.Now + TimeSpan.FromSeconds(12);
-        await _fleet.World.EventuallyAsync(() => Task.FromResult(Owed.IsSettled || _fleet.World.Now > deadline));
-        if (!Owed.IsSettled && Owed.Missing.All(message => Owed.Circumstance?.Invoke(message) is not null))
-        {
-            Owed.Close();
-        }
-    }
 
     public void Excuse(string reason, Predicate<Post>? which = null)
     {

@@ -24,7 +24,7 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
             var text = $"$share/{Random.Pick("backend", "backend", "audit.v1")}/{Root}/{Random.Pick("#", "+/alarm", "+/+", "hall/#")}";
             if (!_groups.Exists(group => group.Filter.Text == text))
             {
-                _groups.Add(new SharedGroup(Fleet, new MqttFilter(text, Random.Next(1, 3)), _groups));
+                _groups.Add(new SharedGroup(Fleet, new MqttFilter(text, Random.Next(1, 3))));
                 AddMembers(_groups[^1]);
             }
         }
@@ -57,7 +57,9 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
     {
         for (var count = Random.Pick(1, 2, 2, 3, 3); count > 0; count--)
         {
-            var member = AddDevice("member", Random.Pick<uint>(Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), inbox: group.Inbox);
+            // The first member lasts and never unsubscribes, so the shared subscription never ends.
+            var isClean = group.Inbox.Devices.Count > 0 && Random.Chance(0.3);
+            var member = AddDevice("member", isClean ? 0 : Random.Pick<uint>(Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), inbox: group.Inbox);
             (member.Publishes, member.SubscribesAgain) = (false, Random.Chance(0.5));
             member.Subscriptions.Add(group.Filter);
         }

@@ -68,7 +68,6 @@ public abstract class MqttWorkload(World world) : Workload(world)
         Fleet.Devices.ForEach(static device => device.CheckPassing());
         Fleet.Wills.Check();
         Forgive();
-        await Task.WhenAll(Fleet.Devices.Select(static device => device.Inbox).Distinct().Select(static inbox => inbox.CloseExplainedAsync()));
     }
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)

@@ -64,7 +64,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
         var twin = _twins[inbox] = inbox.Owed.InBackup(backup, Promise.AtLeastOnce);
         foreach (var message in twin.Invited.ToList())
         {
-            // A loss at the original site is reported there. A member gets its copy only after the acknowledgement.
+            // A loss at the original site is reported there. A message of a shared subscription may wait for a member that is not checked.
             var post = fleet[message];
             if (!inbox.Owed.HasArrived(message) || inbox.IsShared || !_sure.Exists(sure => sure.Device.Inbox == inbox && Takes(sure, post.Topic)))
             {
@@ -80,9 +80,6 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
 
     /// <summary>Whether the last new message that is owed has come, behind which no older one comes in a session.</summary>
     private bool HasNewest(Inbox inbox) => _newest.GetValueOrDefault(inbox) is not { } newest || _twins[inbox].HasArrived(newest);
-
-    private bool HasNamesake(Subscription subscription) => subscription.Filter.ShareName is { } name && fleet.Devices
-        .SelectMany(static device => device.Subscriptions.All).Any(other => other.Filter.ShareName == name && other.Filter.Text != subscription.Filter.Text);
 
     private static bool Takes((Subscription Subscription, Device Device) sure, string topic) =>
         sure.Subscription.Filter.Matches(topic) && sure.Device.Denied?.Matches(topic) != true;
@@ -129,12 +126,8 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             var post = fleet.Issue(publisher.Name, backup.Copy, new MqttMessage(topic, [], Qos: 1));
             foreach (var sure in _sure.Where(sure => Takes(sure, topic)))
             {
-                // What a group loses while its members are away, or to another filter with its name, shows at the original site.
-                if (!sure.Device.Inbox.IsShared || (_lines.Count > 1 && !HasNamesake(sure.Subscription)))
-                {
-                    _twins[sure.Device.Inbox].Expect(post.Message);
-                    _newest[sure.Device.Inbox] = post.Message;
-                }
+                _twins[sure.Device.Inbox].Expect(post.Message);
+                _newest[sure.Device.Inbox] = post.Message;
             }
 
             publisher.Publish(new Publication(post.Sent) { Answered = code => post.Message.Acknowledge($"0x{code:X2}") });

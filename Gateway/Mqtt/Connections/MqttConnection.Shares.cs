@@ -1,0 +1,70 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Routing;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>
+/// The client's shared subscriptions. Messages that are in the log come from a <see cref="SharedSubscription"/>, and the others from a queue group. While the
+/// cluster has a server that does not know stored shared subscriptions, all come from a queue group that has the share name alone, as they do there.
+/// </summary>
+internal sealed partial class MqttConnection
+{
+    /// <summary>Whether its shared subscriptions are stored; null until it has one. It does not change during a connection.</summary>
+    private bool? _storesShares;
+
+    /// <summary>Permissions name a shared subscription by its share name alone.</summary>
+    byte[]? IMessageReceiver.PermittedGroupOf(ClientSubscription subscription) =>
+        subscription.QueueGroup is null ? null : Encoding.UTF8.GetBytes(TopicFilter.Parse(((SubscriptionRecord)subscription.Options!).Filter)!.Group!);
+
+    /// <summary>Core NATS takes queue groups of one name for one group, whatever their subjects. So the name also stands for the filter.</summary>
+    private byte[]? QueueGroupOf(byte[]? shareName, string filter) =>
+        shareName is null || _storesShares != true ? shareName : Encoding.ASCII.GetBytes(SharedSubscription.KeyOf(filter));
+
+    /// <summary>Called before shared subscriptions begin.</summary>
+    private async Task PrepareSharesAsync() => _storesShares ??= await _account!.Shares.TryRaiseLevelAsync();
+
+    /// <summary>Called after shared subscriptions have begun or ended, and the session is saved.</summary>
+    private async Task UpdateSharesAsync(bool isResumed)
+    {
+        if (_storesShares == true)
+        {
+            await _session!.UpdateSharesAsync(_account!.Shares, isResumed);
+        }
+        else
+        {
+            var hasShares = _session!.Subscriptions.Any(static one => one.Filter.Group is not null);
+            _account!.Shares.SetUpgrade(this, hasShares ? UpgradeSharesAsync : null);
+        }
+    }
+
+    /// <summary>The client has to connect again, for its queue groups to get their new names. It joins first, so that messages wait for it meanwhile.</summary>
+    private async Task UpgradeSharesAsync()
+    {
+        await _session!.UpdateSharesAsync(_account!.Shares, isResumed: true);
+        Close(ReasonCode.AdministrativeAction);
+    }
+
+    /// <summary>Comes before the session is saved as one that is away. The sweeper would otherwise give acknowledged messages to other members.</summary>
+    private async Task LeaveSharesAsync(Session session)
+    {
+        if (_storesShares is null)
+        {
+            return;
+        }
+
+        _account!.Shares.SetUpgrade(this, upgrade: null);
+        try
+        {
+            await session.LeaveSharesAsync();
+        }
+        catch (Exception exception) when (IsOfStore(exception))
+        {
+            // The shared subscription tries again at each sweep.
+            LogNotSaved(logger, Connection, Describe(exception));
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// Sends the messages that shared subscriptions deal to the session. One of QoS 1 stays the shared subscription's until the client acknowledges it, and is
+/// not saved with the session. One of QoS 2 must not go to a second client, so it moves into the session's inbox just before it is sent.
+/// </summary>
+internal sealed partial class Session
+{
+    /// <summary>The memberships by their filters.</summary>
+    private readonly Dictionary<string, ShareMember> _memberships = new(StringComparer.Ordinal);
+
+    /// <summary>With those that have unsubscribed and still have messages. The first that has unread messages is read next.</summary>
+    private readonly List<ShareMember> _members = [];
+
+    /// <summary>Whether a shared subscription has filled the queue last, so that it is the log's turn.</summary>
+    private bool _hasReadShare;
+
+    /// <summary>
+    /// Joins the shared subscriptions that are new, and leaves those that have ended. The session must be saved first: the sweeper takes out a member whose
+    /// stored session lacks the subscription.
+    /// </summary>
+    /// <param name="shares">The shared subscriptions of the account.</param>
+    /// <param name="isResumed">Whether the subscriptions are those of an earlier connection.</param>
+    public Task UpdateSharesAsync(SharedSubscriptions shares, bool isResumed)
+    {
+        List<ShareMember> changed = [];
+        lock (_gate)
+        {
+            var wanted = Subscriptions.Where(static one => one is { Filter.Group: not null, IsHidden: false })
+                .ToDictionary(static one => one.Record.Filter, StringComparer.Ordinal);
+            foreach (var filter in _memberships.Keys.Where(filter => !wanted.ContainsKey(filter)).ToList())
+            {
+                _memberships.Remove(filter, out var member);
+                member!.Unsubscribe();
+                changed.Add(member);
+            }
+
+            foreach (var (filter, subscription) in _isEnded ? [] : wanted)
+            {
+                if (_memberships.TryGetValue(filter, out var member))
+                {
+                    member.Subscription = subscription;
+                    continue;
+                }
+
+                var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
+                _memberships[filter] = member = shares.Add(filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription });
+                _members.Add(member);
+                changed.Add(member);
+            }
+
+            _members.RemoveAll(static member => member.IsOver);
+        }
+
+        return Task.WhenAll(changed.Select(static member => member.Share.SaveAsync()));
+    }
+
+    /// <summary>Gives back the messages that the client has not acknowledged. Called after <see cref="StopAsync"/>.</summary>
+    public Task LeaveSharesAsync()
+    {
+        ShareMember[] members;
+        bool isLasting;
+        lock (_gate)
+        {
+            (members, isLasting) = ([.. _members], _record.Expiry > 0);
+        }
+
+        Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.Qos > 0));
+        return Task.WhenAll(members.Select(static member => member.Share.SaveAsync()));
+    }
+
+    /// <summary>Under the lock: the member whose messages fill the queue next; null if none has any, or it is the log's turn.</summary>
+    private ShareMember? TakeShareTurn()
+    {
+        var isLogsTurn = _hasReadShare && _isBehind;
+        var member = isLogsTurn || _pauseCount > 0 || _openCount >= _window ? null : _members.Find(static one => one.HasUnread);
+        _hasReadShare = member is not null;
+        if (member is not null)
+        {
+            _members.Remove(member);
+            _members.Add(member);
+        }
+
+        return member;
+    }
+
+    private async Task<bool> ReadShareAsync(ShareMember member)
+    {
+        var messages = await member.ReadAsync(Math.Max(1, _window - Volatile.Read(ref _openCount)));
+        var (subscription, wanted) = (member.Subscription, new List<Waiting>());
+        var record = subscription.Record;
+        int[] identifiers = record.Identifier == 0 ? [] : [record.Identifier];
+        foreach (var message in Volatile.Read(ref _isEnded) ? [] : messages)
+        {
+            var (subject, qos) = (message.EncodeSubject(), Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)));
+            if (!subscription.Matches(subject) || !MayReceive(new PublishedMessage { Subject = subject, Headers = message.Headers }))
+            {
+                member.Refuse(message.Sequence);
+            }
+            else
+            {
+                var showsRetain = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers);
+                wanted.Add(new Waiting(message, subject) { Qos = qos, ShowsRetain = showsRetain, Identifiers = identifiers, Member = member });
+            }
+        }
+
+        var moves = wanted.FindAll(static waiting => waiting.Qos == 2);
+        await Task.WhenAll(moves.Select(MoveToInboxAsync));
+        lock (_gate)
+        {
+            wanted.FindAll(static waiting => waiting.Qos < 2).ForEach(Enqueue);
+            if (moves.Count > 0)
+            {
+                // The inbox is read before more is moved into it, which no other member could get any more.
+                Advance();
+                _isBehind = true;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>The id is the same for every member, so the log stores no second copy if the message is dealt again after a crash.</summary>
+    private async Task MoveToInboxAsync(Waiting waiting)
+    {
+        var (member, message) = (waiting.Member!, waiting.Message);
+        var headers = AccountStores.InboxHeaders(new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers }, member.Subscription.Record);
+        if (MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is { } life && AgeOf(message) is > 0 and var age)
+        {
+            if (age >= life)
+            {
+                member.Complete(message.Sequence);
+                return;
+            }
+
+            headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nmqtt-Expiry: {life - age}\r\n"), "Nmqtt-Expiry:");
+        }
+
+        try
+        {
+            var id = string.Create(CultureInfo.InvariantCulture, $"{member.Share.Key}:{message.Sequence}:{message.Timestamp}");
+            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), headers, message.Payload, Encoding.ASCII.GetBytes(id));
+            member.Complete(message.Sequence);
+        }
+        catch (MqttException exception) when (exception.IsStoreFull)
+        {
+            // QoS 1 needs no copy. Otherwise a log that is full of the messages of a shared subscription could never be emptied.
+            waiting.Qos = 1;
+        }
+    }
+}

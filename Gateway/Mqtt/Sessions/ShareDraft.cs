@@ -1,0 +1,196 @@
+using Bayou.Gateway.Mqtt.Stores;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>The next version of a shared subscription's record, and the rules by which members come, go and get messages. It reads and writes nothing.</summary>
+internal sealed class ShareDraft
+{
+    /// <summary>Most open messages of all members together, since each write of the record lists them.</summary>
+    private const int MaxOpen = 16_384;
+
+    private readonly List<MemberRecord> _members;
+    private readonly SortedSet<ulong> _returned;
+    private readonly Predicate<string> _isReachable;
+
+    /// <param name="stored">The current version; null if there is none.</param>
+    /// <param name="isReachable">Whether a server can be reached. Members at the others get no messages.</param>
+    public ShareDraft(SessionRecord? stored, Predicate<string> isReachable)
+    {
+        var share = stored?.Share ?? new();
+        (_members, _returned, Position, _isReachable) = ([.. share.Members], [.. share.Returned], stored?.Position ?? 0, isReachable);
+    }
+
+    /// <summary>Every message up to this sequence has been dealt.</summary>
+    public ulong Position { get; private set; }
+
+    /// <summary>Whether there is a change that must be stored before it counts.</summary>
+    public bool MustBeStored { get; private set; }
+
+    /// <summary>Whether members have completed messages, which may be stored later.</summary>
+    public bool HasProgress { get; private set; }
+
+    /// <summary>The server of the member that gets the next message; null if no member has room.</summary>
+    public string? NextServer => _members.Find(member => RoomOf(member) > 0 && _isReachable(member.Server!))?.Server;
+
+    /// <summary>The number of messages that the members have room for.</summary>
+    public int Room => _members.Sum(RoomOf);
+
+    /// <summary>Adds a member in place of the session's earlier connections. Does nothing if it is there, or a later connection is.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="isResumed">Whether the session had this subscription before its connection began.</param>
+    /// <param name="end">The end of the log, where the shared subscription begins if it has no other member.</param>
+    public void Join(MemberRecord member, bool isResumed, ulong end)
+    {
+        if (_members.Exists(other => other.Id == member.Id || (other.Session == member.Session && other.Epoch > member.Epoch)))
+        {
+            return;
+        }
+
+        if (!_members.Exists(other => other.Window > 0 && (isResumed || other.Session != member.Session)))
+        {
+            _members.RemoveAll(IsReplaced);
+            _returned.Clear();
+            Position = Math.Max(Position, end);
+        }
+
+        _members.FindAll(IsReplaced).ForEach(former => Dismiss(former.Id, stays: false));
+        _members.Add(member);
+        MustBeStored = true;
+
+        bool IsReplaced(MemberRecord other) => other.Session == member.Session && other.Epoch < member.Epoch;
+    }
+
+    /// <summary>Takes what a member has done with its messages. One that has unsubscribed leaves with its last message.</summary>
+    public void Settle(long id, IReadOnlySet<ulong> completed, IReadOnlySet<ulong> refused, bool isSubscribed)
+    {
+        var index = _members.FindIndex(member => member.Id == id && member.Server is not null);
+        if (index < 0)
+        {
+            return;
+        }
+
+        var former = _members[index];
+        var givenBack = Array.FindAll(former.Taken, refused.Contains);
+        var member = _members[index] = former with
+        {
+            Window = isSubscribed ? former.Window : 0,
+            Taken = Array.FindAll(former.Taken, sequence => !completed.Contains(sequence) && !refused.Contains(sequence)),
+            Refused = [.. former.Refused, .. givenBack],
+        };
+        _returned.UnionWith(givenBack);
+        HasProgress |= member.Taken.Length < former.Taken.Length;
+        MustBeStored |= givenBack.Length > 0 || member.Window != former.Window;
+        if (member is { Window: 0, Taken: [] })
+        {
+            Dismiss(id, stays: false);
+        }
+    }
+
+    /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
+    public void Dismiss(long id, bool stays)
+    {
+        var index = _members.FindIndex(member => member.Id == id);
+        if (index < 0 || (stays && _members[index].Server is null))
+        {
+            return;
+        }
+
+        var member = _members[index];
+        _returned.UnionWith(member.Taken);
+        _members.RemoveAt(index);
+        if (stays && member.Window > 0)
+        {
+            _members.Add(member with { Server = null, Taken = [], Refused = [] });
+        }
+
+        MustBeStored = true;
+    }
+
+    /// <summary>Deals the returned messages and then new ones to the members in turn, as far as they have room.</summary>
+    /// <param name="next">The next messages after <see cref="Position"/>. Those that are not wanted are passed over.</param>
+    public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next)
+    {
+        var hands = _members.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server))
+            .Select(member => new Hand(member, RoomOf(member))).ToList();
+        foreach (var sequence in hands.Count > 0 ? _returned.ToList() : [])
+        {
+            // A message that no connected member may have is dropped, as it is for a session.
+            if (hands.TrueForAll(hand => hand.Refused.Contains(sequence)) || TryGive(hands, sequence))
+            {
+                _returned.Remove(sequence);
+                MustBeStored = true;
+            }
+        }
+
+        foreach (var (sequence, isWanted) in next)
+        {
+            if (isWanted && (_returned.Count >= MaxOpen || !TryGive(hands, sequence)))
+            {
+                break;
+            }
+
+            (Position, MustBeStored) = (sequence, true);
+        }
+
+        var dealtTo = hands.Select(static hand => hand.Member.Id).ToHashSet();
+        _members.RemoveAll(member => dealtTo.Contains(member.Id));
+        _members.AddRange(hands.Select(static hand => hand.Member with { Taken = [.. hand.Member.Taken, .. hand.Dealt] }));
+    }
+
+    /// <summary>The record. Without members it is that of a session that has ended, which the stream removes.</summary>
+    /// <param name="filter">The whole filter, with <c>$share</c> and the name.</param>
+    /// <param name="log">The id of the log.</param>
+    public SessionRecord ToRecord(string filter, long log)
+    {
+        if (_members.Count == 0)
+        {
+            return new SessionRecord { ClientId = filter, Log = log, Position = Position, Share = new() };
+        }
+
+        var share = new ShareRecord { Members = [.. _members], Returned = [.. _returned] };
+        if (_members.Exists(static member => member.Refused.Length > 0))
+        {
+            var open = share.ListOpen().ToHashSet();
+            share = share with { Members = [.. _members.Select(member => member with { Refused = Array.FindAll(member.Refused, open.Contains) })] };
+        }
+
+        return new SessionRecord
+        {
+            ClientId = filter,
+            Expiry = SessionRecord.Forever,
+            Subscriptions = [new SubscriptionRecord { Filter = filter, Qos = 2 }],
+            Log = log,
+            Position = Position,
+            Share = share,
+        };
+    }
+
+    /// <summary>Gives a message to the first hand that takes it, which then goes to the end.</summary>
+    private static bool TryGive(List<Hand> hands, ulong sequence)
+    {
+        for (var i = 0; i < hands.Count; i++)
+        {
+            var hand = hands[i];
+            if (hand.Dealt.Count < hand.Room && !hand.Refused.Contains(sequence))
+            {
+                hand.Dealt.Add(sequence);
+                hands.RemoveAt(i);
+                hands.Add(hand);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private int RoomOf(MemberRecord member) =>
+        member.Server is null ? 0 : Math.Max(0, Math.Min(member.Window, Math.Max(1, MaxOpen / _members.Count)) - member.Taken.Length);
+
+    /// <summary>A member during one deal.</summary>
+    private sealed record Hand(MemberRecord Member, int Room)
+    {
+        public List<ulong> Dealt { get; } = [];
+
+        public HashSet<ulong> Refused { get; } = [.. Member.Refused];
+    }
+}

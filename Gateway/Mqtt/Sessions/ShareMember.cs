@@ -1,0 +1,159 @@
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// A connected session in one shared subscription. It learns from the stored record which messages were dealt to it, and remembers what it has done with
+/// them until the record shows that. So a write whose outcome is unknown can be made again. Any thread.
+/// </summary>
+/// <param name="share">The shared subscription.</param>
+/// <param name="joining">Its entry in the record.</param>
+/// <param name="isResumed">Whether the session had the subscription before its connection began.</param>
+/// <param name="wake">Called when messages were dealt to it.</param>
+/// <param name="fail">Ends the connection.</param>
+internal sealed class ShareMember(SharedSubscription share, MemberRecord joining, bool isResumed, Action wake, Action<Exception> fail)
+{
+    private readonly Lock _gate = new();
+
+    /// <summary>The messages that the session has yet to read.</summary>
+    private readonly SortedSet<ulong> _unread = [];
+
+    private readonly HashSet<ulong> _completed = [];
+    private readonly HashSet<ulong> _refused = [];
+    private HashSet<ulong> _taken = [];
+    private bool _isSubscribed = true;
+
+    /// <summary>Null until the connection has ended; then whether the session stays a member.</summary>
+    private bool? _stays;
+
+    private volatile bool _hasUnread;
+    private volatile bool _isOver;
+
+    public SharedSubscription Share => share;
+
+    public long Id => joining.Id;
+
+    /// <summary>The subscription with its newest options.</summary>
+    public required SessionSubscription Subscription { get; set; }
+
+    /// <summary>Whether a stored record has listed it.</summary>
+    public bool HasJoined { get; private set; }
+
+    /// <summary>Whether the stored record no longer lists it as connected.</summary>
+    public bool IsOver => _isOver;
+
+    public bool HasUnread => _hasUnread;
+
+    /// <summary>Reads the next messages that were dealt to it. The caller completes or refuses each. One call at a time.</summary>
+    public async Task<List<StoredMessage>> ReadAsync(int count)
+    {
+        ulong[] wanted;
+        lock (_gate)
+        {
+            wanted = [.. _unread.Take(count)];
+        }
+
+        if (wanted.Length == 0)
+        {
+            return [];
+        }
+
+        var (found, last) = await share.ReadAsync(wanted);
+        foreach (var gone in wanted.Where(sequence => sequence <= last).Except(found.Select(static message => message.Sequence)))
+        {
+            Complete(gone);
+        }
+
+        lock (_gate)
+        {
+            _unread.ExceptWith(wanted.Where(sequence => sequence <= last));
+            _hasUnread = _unread.Count > 0;
+        }
+
+        return found;
+    }
+
+    public void Complete(ulong sequence)
+    {
+        lock (_gate)
+        {
+            _completed.Add(sequence);
+        }
+
+        share.WakeIfBehind();
+    }
+
+    /// <summary>Gives a message back, for another member.</summary>
+    public void Refuse(ulong sequence)
+    {
+        lock (_gate)
+        {
+            _refused.Add(sequence);
+        }
+
+        share.Wake();
+    }
+
+    /// <summary>Takes no new messages from the next write of the record on.</summary>
+    public void Unsubscribe()
+    {
+        lock (_gate)
+        {
+            _isSubscribed = false;
+        }
+    }
+
+    /// <summary>Gives back, with the next write of the record, all messages that it has not completed.</summary>
+    public void Leave(bool stays)
+    {
+        lock (_gate)
+        {
+            _stays = stays;
+        }
+    }
+
+    /// <summary>Writes all that the stored record may lack into its next version.</summary>
+    public void WriteTo(ShareDraft draft, ulong end)
+    {
+        lock (_gate)
+        {
+            if (!HasJoined)
+            {
+                draft.Join(joining, isResumed, end);
+            }
+
+            draft.Settle(Id, _completed, _refused, _isSubscribed);
+            if (_stays is { } stays)
+            {
+                draft.Dismiss(Id, stays);
+            }
+        }
+    }
+
+    /// <summary>Takes its entry in a stored record that <see cref="WriteTo"/> has seen; null if there is none.</summary>
+    public void Accept(MemberRecord? stored)
+    {
+        bool isExpelled;
+        lock (_gate)
+        {
+            var taken = stored?.Taken.ToHashSet() ?? [];
+            _unread.UnionWith(taken.Where(sequence => !_taken.Contains(sequence)));
+            _unread.RemoveWhere(sequence => !taken.Contains(sequence));
+            _completed.IntersectWith(taken);
+            _refused.IntersectWith(taken);
+            (_taken, _hasUnread, HasJoined, _isOver) = (taken, _unread.Count > 0, true, stored?.Server is null);
+            isExpelled = _isOver && _isSubscribed && _stays is null;
+        }
+
+        if (isExpelled)
+        {
+            fail(new MqttException(ReasonCode.SessionTakenOver, "another server has taken the session out of a shared subscription"));
+        }
+        else if (_hasUnread)
+        {
+            wake();
+        }
+    }
+}

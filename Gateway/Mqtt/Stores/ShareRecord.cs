@@ -1,0 +1,51 @@
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>
+/// The members of a shared subscription, and the messages that they have. It is part of a <see cref="SessionRecord"/> without a client, so that a shared
+/// subscription holds the log, is limited and is restored as a session is. Every message up to that record's position is done with, or listed here.
+/// </summary>
+internal sealed record ShareRecord
+{
+    /// <summary>In the order in which they get the next messages.</summary>
+    public MemberRecord[] Members { get; init => field = value ?? []; } = [];
+
+    /// <summary>The sequences that members have given back, in ascending order.</summary>
+    public ulong[] Returned { get; init => field = value ?? []; } = [];
+
+    /// <summary>The sequences that no member has completed.</summary>
+    public IEnumerable<ulong> ListOpen() => Members.SelectMany(static member => member.Taken).Concat(Returned);
+
+    /// <summary>Forgets the messages beyond a sequence.</summary>
+    public ShareRecord UpTo(ulong last) => new()
+    {
+        Members = Array.ConvertAll(Members, member => member with { Taken = Cut(member.Taken, last), Refused = Cut(member.Refused, last) }),
+        Returned = Cut(Returned, last),
+    };
+
+    private static ulong[] Cut(ulong[] sequences, ulong last) => Array.FindAll(sequences, sequence => sequence <= last);
+}
+
+/// <summary>A session in a shared subscription.</summary>
+internal sealed record MemberRecord
+{
+    /// <summary>A random number, which is new each time that the session joins.</summary>
+    public long Id { get; init; }
+
+    /// <summary>The key of the session.</summary>
+    public required string Session { get; init; }
+
+    /// <summary>The version of the session when its connection began. A later connection has a higher one.</summary>
+    public ulong Epoch { get; init; }
+
+    /// <summary>The id of the server that has the connection; null while the client is away.</summary>
+    public string? Server { get; init; }
+
+    /// <summary>Most messages that it may have at a time; 0 once it has unsubscribed, and only completes those that it has.</summary>
+    public int Window { get; init; }
+
+    /// <summary>The sequences that were dealt to it, and that it has not completed.</summary>
+    public ulong[] Taken { get; init => field = value ?? []; } = [];
+
+    /// <summary>The sequences that it has given back because its user may not have them.</summary>
+    public ulong[] Refused { get; init => field = value ?? []; } = [];
+}

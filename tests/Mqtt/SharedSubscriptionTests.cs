@@ -1,0 +1,164 @@
+using Bayou.TestKit;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A shared subscription keeps its messages while its members come and go.</summary>
+public sealed class SharedSubscriptionTests(SharedServer server)
+{
+    private readonly string _topic = UniqueName.Next("jobs");
+
+    private string Filter => $"$share/workers/{_topic}";
+
+    [Theory, InlineData(0), InlineData(1), InlineData(2)]
+    public async Task Two_filters_with_one_share_name_each_get_every_message(int qos)
+    {
+        using var publisher = await ConnectAsync(await server.GetPortAsync());
+        using var archive = await ConnectAsync(server.Port, 5);
+        using var alarms = await ConnectAsync(server.Port, 5);
+        await archive.SubscribeAsync($"{Filter}/#", qos);
+        await alarms.SubscribeAsync($"{Filter}/+/alarm", qos);
+        for (var number = 0; number < 10; number++)
+        {
+            await publisher.PublishAsync($"{_topic}/1/alarm", $"{number}", qos);
+            Assert.Equal(($"{number}", $"{number}"), (await archive.TakeAsync(), await alarms.TakeAsync()));
+        }
+    }
+
+    /// <summary>v5 4.5.0-1.</summary>
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task Messages_wait_while_all_members_are_away_and_go_to_the_first_that_comes(int qos)
+    {
+        using var first = await ConnectAsync(await server.GetPortAsync(), Hello.Lasting());
+        await first.SubscribeAsync(Filter, qos);
+        await first.DisconnectAsync();
+        await PublishAsync(3, qos);
+        var page = await (await server.GetAsync()).GetPageAsync($"/mqttz?acc=HOME&mqtt_client={Filter}");
+        Assert.Equal(3, page.GetProperty("sessions")[0].GetProperty("waiting").GetInt32());
+
+        using var other = await ConnectAsync(server.Port, 5);
+        await other.SubscribeAsync(Filter, qos);
+        for (var number = 0; number < 3; number++)
+        {
+            var message = await other.ReceiveAsync();
+            Assert.Equal(($"{number}", qos), (message.Payload, message.Qos));
+        }
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task What_a_member_leaves_unacknowledged_goes_to_another(bool isClean)
+    {
+        using var staying = await ConnectAsync(await server.GetPortAsync());
+        using var leaving = await ConnectAsync(server.Port, new Hello { IsClean = isClean });
+        await staying.SubscribeAsync(Filter, 1);
+        await leaving.SubscribeAsync(Filter, 1);
+        await PublishAsync(4);
+        Assert.Equal(("0", "2"), (await staying.TakeAsync(), await staying.TakeAsync()));
+        var (done, open) = (await leaving.ReceiveAsync(), await leaving.ReceiveAsync());
+        await leaving.AckAsync(PubAck, done.Id);
+        await leaving.DisconnectAsync();
+        Assert.Equal(open.Payload, await staying.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_member_without_room_is_passed_over()
+    {
+        // A Receive Maximum of 1.
+        using var slow = await ConnectAsync(await server.GetPortAsync(), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var fast = await ConnectAsync(server.Port);
+        await slow.SubscribeAsync(Filter, 1);
+        await fast.SubscribeAsync(Filter, 1);
+        await PublishAsync(4);
+        Assert.Equal(("1", "2", "3"), (await fast.TakeAsync(), await fast.TakeAsync(), await fast.TakeAsync()));
+    }
+
+    [Fact]
+    public async Task A_message_that_one_member_may_not_have_goes_to_another()
+    {
+        var filter = $"$share/{_topic}/open/{_topic}/+";
+        using var limited = await ConnectAsync(await server.GetPortAsync(), new Hello { Login = ("sensor", "s") });
+        using var trusted = await ConnectAsync(server.Port);
+        using var publisher = await ConnectAsync(server.Port);
+        await limited.SubscribeAsync(filter, 1);
+        await trusted.SubscribeAsync(filter, 1);
+        await publisher.PublishAsync($"open/{_topic}/secret", "secret");
+        Assert.Equal("secret", await trusted.TakeAsync());
+        await limited.PingAsync();
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task The_messages_end_with_the_subscription_of_the_last_member(bool startsClean)
+    {
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync(Filter, 1);
+        Assert.True(startsClean || await first.UnsubscribeAsync(Filter) == 0);
+        await first.DisconnectAsync();
+        await PublishAsync(1);
+
+        using var second = await ConnectAsync(server.Port, hello with { IsClean = startsClean });
+        await second.SubscribeAsync(Filter, 1);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(_topic, "new");
+        Assert.Equal("new", await second.TakeAsync());
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task Messages_survive_a_kill_up_to_max_waiting_and_go_with_the_last_session()
+    {
+        await using var own = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync(Filter, 1);
+        await PublishAsync(1, port: own.Port);
+        await first.ReceiveAsync();
+        await own.KillAndRestartAsync();
+
+        using var second = await ConnectAsync(own.Port, hello);
+        Assert.Equal("0", await second.TakeAsync());
+        await second.DisconnectAsync();
+        await PublishAsync(11, port: own.Port);
+        await (await own.GetAsync()).WaitForLogAsync($"\"{Filter}\" in account $G has more than 10 messages waiting: dropped the oldest 2");
+        using var third = await ConnectAsync(own.Port, hello);
+        Assert.Equal("2", (await third.ReceiveAsync()).Payload);
+        third.Dispose();
+
+        using var clean = await ConnectAsync(own.Port, new Hello { Id = hello.Id });
+        await clean.DisconnectAsync();
+        await using var nats = await own.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () => await CountAsync("$MQTT_log") == 0 && await CountAsync("$MQTT_sessions") == 0);
+
+        async Task<long> CountAsync(string stream) => (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task Members_at_three_servers_take_turns_and_get_the_messages_of_one_that_is_killed()
+    {
+        await using var cluster = new ThreeServers();
+        await cluster.StartAsync();
+        using var doomed = await cluster.ConnectAsync(0, Hello.Lasting());
+        using var second = await cluster.ConnectAsync(1, Hello.Lasting());
+        using var third = await cluster.ConnectAsync(2, Hello.Lasting());
+        foreach (var member in (Wire[])[doomed, second, third])
+        {
+            await member.SubscribeAsync(Filter, 1);
+        }
+
+        await PublishAsync(3, port: cluster.Ports[1]);
+        Assert.Equal(("0", "1", "2"), ((await doomed.ReceiveAsync()).Payload, await second.TakeAsync(), await third.TakeAsync()));
+        await third.DisconnectAsync();
+        await cluster.Servers[0].KillAsync();
+        Assert.Equal("0", await second.TakeAsync());
+    }
+
+    private async Task PublishAsync(int count, int qos = 1, int? port = null)
+    {
+        using var publisher = await ConnectAsync(port ?? server.Port);
+        for (var number = 0; number < count; number++)
+        {
+            await publisher.PublishAsync(_topic, $"{number}", qos);
+        }
+    }
+}
