@@ -20,7 +20,7 @@ public sealed class SweepTests
         await first.SubscribeAsync("device/0", 1);
         await first.DisconnectAsync();
         using var publisher = await ConnectAsync(server.Port);
-        await publisher.SendAsync([.. Enumerable.Range(0, Count).SelectMany(number => publisher.EncodePublish($"device/{number}", "open", qos: 1, number + 1))]);
+        await publisher.SendAsync([.. Enumerable.Range(0, Count).SelectMany(i => publisher.EncodePublish($"device/{i}", "open", qos: 1, i + 1))]);
         for (var id = 1; id <= Count; id++)
         {
             await publisher.ExpectAckAsync(PubAck, id);

@@ -2,7 +2,7 @@ using Bayou.Gateway.Mqtt.Stores;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>The next version of a shared subscription's record, and the rules by which members come, go and get messages. It reads and writes nothing.</summary>
+/// <summary>The next version of a shared subscription's record, and the rules by which members come, go and get messages.</summary>
 internal sealed class ShareDraft
 {
     /// <summary>Most open messages of all members together, since each write of the record lists them.</summary>
