@@ -63,6 +63,9 @@ public static class FormatLevels
     /// <summary>Backups that pin all channels at one moment. Pins are never stored, so it is enough that the silos know the level.</summary>
     public const int Moments = 5;
 
+    /// <summary>Checkpoints and backups that have the delays, backoffs and last activity of consumers.</summary>
+    public const int ConsumerTimes = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -88,6 +88,12 @@ public sealed record ConsumerSettings
     /// <summary>Delivery count with which a consumer restored from a backup begins; its next delivery has the following number.</summary>
     [Id(24)] public ulong StartDeliveries { get; init; }
 
+    /// <summary>
+    /// The <see cref="ConsumerStats.Progress"/> with which a restored consumer begins, or nats-server's file of its progress; null for none. Older leaders
+    /// ignore it, and begin at <see cref="StartAfter"/>.
+    /// </summary>
+    [Id(40)] public byte[]? StartProgress { get; init; }
+
     /// <summary>Time until which the consumer delivers nothing, in Unix nanoseconds; 0 for no pause.</summary>
     [Id(25)] public long PausedUntil { get; init; }
 
@@ -252,6 +258,9 @@ public sealed record ConsumerStats
 
     /// <summary>The pin of the client that gets all messages; null for none.</summary>
     [Id(17)] public ConsumerPin? Pin { get; init; }
+
+    /// <summary>The pending messages with their counts and delays, opaque, for a backup; null unless it was asked for, or if it is too large.</summary>
+    [Id(30)] public byte[]? Progress { get; init; }
 
     /// <summary>Null unless the consumer is ordered by key.</summary>
     [Id(20)] public OrderStats? Order { get; init; }

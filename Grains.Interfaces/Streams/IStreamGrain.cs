@@ -94,9 +94,9 @@ public interface IStreamGrain : IGrainWithStringKey
     [Alias("Unpin")]
     Task<bool?> UnpinAsync(string consumer);
 
-    /// <summary>The stream's consumers, or only the named one if a name is given.</summary>
+    /// <summary>The stream's consumers, or only the named one if a name is given. A backup asks for them <paramref name="withProgress"/>.</summary>
     [AlwaysInterleave, Alias("InspectConsumers")]
-    Task<ConsumerStats[]?> InspectConsumersAsync(string? name);
+    Task<ConsumerStats[]?> InspectConsumersAsync(string? name, bool withProgress = false);
 
     /// <summary>Passes a pull request to a consumer. Messages and status notices go to the request's inbox. False if there is no such consumer.</summary>
     [AlwaysInterleave, Alias("Pull")]

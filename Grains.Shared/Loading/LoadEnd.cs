@@ -19,7 +19,7 @@ public sealed record LoadEnd(ulong LastSequence, long LastTimestamp)
 
     public MirroredDurable[] Durables { get; init; } = [];
 
-    /// <summary>The settings that create a saved consumer at its position.</summary>
-    public static ConsumerSettings Resume(ConsumerSettings saved, ulong after, ulong deliveries) =>
-        saved with { Start = ConsumerStart.Sequence, StartAfter = after, StartDeliveries = deliveries, TakesOver = string.Empty };
+    /// <summary>The settings that create a saved consumer with its progress. Where that is missing or cannot be used, it begins after a sequence.</summary>
+    public static ConsumerSettings Resume(ConsumerSettings saved, ulong after, ulong deliveries, byte[]? progress) =>
+        saved with { Start = ConsumerStart.Sequence, StartAfter = after, StartDeliveries = deliveries, StartProgress = progress, TakesOver = string.Empty };
 }

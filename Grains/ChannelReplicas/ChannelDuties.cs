@@ -32,9 +32,10 @@ internal static class ChannelDuties
             || MayGiveUp(state)
             || (consumer.Address.Length > 0 && (consumer.IsVolatile || consumer.Heartbeat > 0 || state.FirstUnacknowledged <= lastSequence)));
 
-    /// <summary>Whether a consumer's delivery must run on every leader: it is owed something, or will be with the next message.</summary>
+    /// <summary>Whether a consumer's delivery must run on every leader: it is owed something, will be with the next message, or has delays to save.</summary>
     public static bool RunsUnasked(SubscriptionState state) =>
-        state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state);
+        state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state)
+        || state.Waits?.Values.Any(static wait => !wait.IsSaved) == true;
 
     /// <summary>A message that uses up its last ack wait is announced, and a dead letter is stored, whether or not a client pulls.</summary>
     private static bool MayGiveUp(SubscriptionState state) =>

@@ -329,7 +329,8 @@ public sealed class ChannelStateMachine
         return machine;
     }
 
-    internal byte[] Save()
+    /// <inheritdoc cref="SubscriptionState.ToRecord"/>
+    internal byte[] Save(bool withUnsaved = false)
     {
         var state = new ChannelState
         {
@@ -345,7 +346,7 @@ public sealed class ChannelStateMachine
             Adopted = Adopted,
         };
         state.Subscriptions.AddRange(_subscriptions.All.Select(subscription => subscription.ToRecord()));
-        state.Consumers.AddRange(_consumers.All.Select(consumer => consumer.ToRecord()));
+        state.Consumers.AddRange(_consumers.All.Select(consumer => consumer.ToRecord(withUnsaved)));
         state.Origins.AddRange(_producers.Select(producer => producer.Value.ToRecord(producer.Key)));
         state.RecentIds.AddRange(_recent.ToRecords());
         state.Deleted.AddRange(Deleted.Ranges.Select(static range => new Log.Range { First = range.First, Last = range.Last }));

@@ -17,6 +17,7 @@ public sealed class SubscriptionState
 
     private readonly List<MemberState> _members = [];
     private readonly Dictionary<ulong, uint> _failed = [];
+    private Dictionary<ulong, RedeliveryWait>? _waits;
 
     public required ulong Number { get; init; }
 
@@ -49,6 +50,15 @@ public sealed class SubscriptionState
     /// </summary>
     public IReadOnlyDictionary<ulong, uint> Failed => _failed;
 
+    /// <summary>The delays and backoffs of messages in <see cref="Failed"/>; null if there has been none.</summary>
+    internal IReadOnlyDictionary<ulong, RedeliveryWait>? Waits => _waits;
+
+    /// <summary>A consumer's last activity; null if its last report came from an older server, or was not saved.</summary>
+    internal ConsumerActivity? Activity { get; private set; }
+
+    /// <summary>Whether a checkpoint has times of this consumer, and so needs their format level.</summary>
+    internal bool HasSavedTimes => Activity is { IsSaved: true } || _waits?.Values.Any(static wait => wait.IsSaved) == true;
+
     public IReadOnlyList<MemberState> Members => _members;
 
     /// <summary>The member that left last, shown while a durable has none.</summary>
@@ -79,6 +89,7 @@ public sealed class SubscriptionState
             Consumer = record.Consumer,
             Deliveries = record.Deliveries,
             Revivals = record.Revivals,
+            Activity = record.Activity,
         };
         foreach (var range in record.Pending)
         {
@@ -94,7 +105,8 @@ public sealed class SubscriptionState
         return state;
     }
 
-    internal SubscriptionRecord ToRecord()
+    /// <summary>Replicas differ in the times that are not saved, so a record <paramref name="withUnsaved"/> is never part of a checkpoint.</summary>
+    internal SubscriptionRecord ToRecord(bool withUnsaved = false)
     {
         var record = new SubscriptionRecord
         {
@@ -108,6 +120,7 @@ public sealed class SubscriptionState
             Consumer = Consumer,
             Deliveries = Deliveries,
             Revivals = Revivals,
+            Activity = withUnsaved || Activity is { IsSaved: true } ? Activity : null,
         };
         foreach (var range in Pending.Ranges)
         {
@@ -117,7 +130,8 @@ public sealed class SubscriptionState
         // Sorted, since all replicas must save the same bytes.
         foreach (var sequence in _failed.Keys.Order())
         {
-            record.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = _failed[sequence] });
+            var wait = _waits?.GetValueOrDefault(sequence) is { } known && (withUnsaved || known.IsSaved) ? known : null;
+            record.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = _failed[sequence], Wait = wait });
         }
 
         foreach (var member in _members)
@@ -137,6 +151,7 @@ public sealed class SubscriptionState
         (LastSent, ReservedTo, Deliveries) = (lastSent, lastSent, 0);
         Pending.Remove(new SequenceRange(0, ulong.MaxValue));
         _failed.Clear();
+        (_waits, Activity) = (null, null);
         Revivals += Consumer is { DeadLetters.Length: > 0 } ? 1U : 0;
     }
 
@@ -145,6 +160,7 @@ public sealed class SubscriptionState
     {
         Pending.Add(new SequenceRange(Math.Max(sequence, firstSequence), Math.Min(sequence, LastSent)));
         _failed.Remove(sequence);
+        _waits?.Remove(sequence);
         Revivals++;
     }
 
@@ -181,6 +197,7 @@ public sealed class SubscriptionState
 
         ReservedTo = progress.ReservedTo;
         Deliveries = Math.Max(Deliveries, progress.Deliveries);
+        Activity = progress.Activity;
         Forget(progress);
         Count(progress.Failed);
         ForgetEnded();
@@ -232,6 +249,14 @@ public sealed class SubscriptionState
         foreach (var message in failed)
         {
             _failed[message.Sequence] = message.Deliveries;
+            if (message.Wait is { } wait)
+            {
+                (_waits ??= [])[message.Sequence] = wait;
+            }
+            else
+            {
+                _waits?.Remove(message.Sequence);
+            }
         }
     }
 
@@ -247,6 +272,7 @@ public sealed class SubscriptionState
             if (!Pending.Contains(sequence))
             {
                 _failed.Remove(sequence);
+                _waits?.Remove(sequence);
             }
         }
 
@@ -254,6 +280,7 @@ public sealed class SubscriptionState
         if (_failed.Capacity > KeptCounts && _failed.Count < _failed.Capacity / 8)
         {
             _failed.TrimExcess();
+            _waits?.TrimExcess();
         }
     }
 }

@@ -16,7 +16,7 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>The consumers of one channel for as long as this silo leads it.</summary>
 internal sealed partial class ChannelConsumers(
-    ChannelReplica channel, IDeliveryPort port, ConsumerDeadLetters letters, ReplicaServices services, ILogger logger)
+    ChannelReplica channel, IDeliveryPort port, ConsumerDeadLetters letters, ReplicaServices services, Func<int, Task> raiseLevel, ILogger logger)
 {
     /// <summary>
     /// A volatile consumer that has existed this long belongs to a client that watches for new messages, not to one that only reads the stored ones.
@@ -139,7 +139,17 @@ internal sealed partial class ChannelConsumers(
             settings = settings with { Start = ConsumerStart.Sequence, StartAfter = position };
         }
 
-        var created = await CreateAsync(settings);
+        SubscriptionRecord? saved;
+        try
+        {
+            saved = SavedProgress.Read(settings, channel, UnixTime.ToNanoseconds(services.Time.GetUtcNow()));
+        }
+        catch (InvalidDataException exception)
+        {
+            return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: exception.Message);
+        }
+
+        var created = saved is null ? await CreateAsync(settings with { StartProgress = null }) : await RestoreAsync(saved);
 
         // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.
         var stats = await created.InspectAsync();
@@ -173,6 +183,11 @@ internal sealed partial class ChannelConsumers(
         if (await FindAsync(name) is not { } delivery)
         {
             return new ConsumerChange(ConsumerOutcome.NotFound);
+        }
+
+        if (await delivery.FindOwedLetterAsync(before: sequence) is > 0 and var owed)
+        {
+            return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: $"the dead letter of message {owed} is not stored yet");
         }
 
         try
@@ -229,15 +244,16 @@ internal sealed partial class ChannelConsumers(
         }
     }
 
-    /// <summary>Describes all consumers, or only the named one.</summary>
-    public async Task<ConsumerStats[]> InspectAsync(string? name)
+    /// <summary>Describes all consumers, or only the named one. A backup asks for them <paramref name="withProgress"/>.</summary>
+    public async Task<ConsumerStats[]> InspectAsync(string? name, bool withProgress = false)
     {
         var stats = new List<ConsumerStats>();
         foreach (var one in name is null ? (await ListAsync()).Select(static settings => settings.Name) : [name])
         {
             if (await FindAsync(one) is { } delivery)
             {
-                stats.Add(await delivery.InspectAsync());
+                var figures = await delivery.InspectAsync();
+                stats.Add(withProgress && !figures.Settings.IsVolatile ? figures with { Progress = await SaveProgressAsync(delivery) } : figures);
             }
         }
 
@@ -374,6 +390,23 @@ internal sealed partial class ChannelConsumers(
 
     private Task<ulong?> NumberOfAsync(string name) => channel.QueryAsync(machine => machine.FindConsumer(name)?.Number);
 
+    private bool SavesTimes() => services.Level.InForce >= FormatLevels.ConsumerTimes;
+
+    private async Task<byte[]?> SaveProgressAsync(ConsumerDelivery delivery)
+    {
+        await delivery.ReportAsync();
+        return await channel.QueryAsync(machine => machine.FindConsumer(delivery.Settings.Name) is { } consumer ? SavedProgress.Write(consumer) : null);
+    }
+
+    /// <summary>Creates a consumer of a backup, which then starts from the log as under a new leader.</summary>
+    private async Task<ConsumerDelivery> RestoreAsync(SubscriptionRecord saved)
+    {
+        saved.Number = await channel.QueryAsync(static machine => machine.NextNumber);
+        await channel.ProposeSubscriptionAsync(SavedProgress.MarkTimes(saved, SavesTimes()));
+        ForgetNames();
+        return await FindAsync(saved.DurableName) ?? throw ProposalQueue.NotLeader(leader: null);
+    }
+
     private async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)
     {
         // Under interest or work-queue retention, messages are kept for their consumers, so the next leader must know every consumer: none is volatile.
@@ -471,6 +504,10 @@ internal sealed partial class ChannelConsumers(
     private async Task<ConsumerDelivery> ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
     {
         var hasOtherFilter = !delivery.Settings.Filters.SequenceEqual(settings.Filters);
+
+        // Held jobs of a work queue may go to another consumer now. A delivery that starts from the log checks each of them against its filter.
+        var restarts = NeedsRestart(delivery.Settings, settings)
+            || (hasOtherFilter && settings.OrderBy.Length > 0 && channel.Stream?.Retention == StreamRetention.WorkQueue);
         try
         {
             if (hasOtherFilter)
@@ -484,7 +521,7 @@ internal sealed partial class ChannelConsumers(
                 await channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
             }
 
-            if (hasOtherFilter)
+            if (hasOtherFilter && !restarts)
             {
                 delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
             }
@@ -495,7 +532,7 @@ internal sealed partial class ChannelConsumers(
             throw;
         }
 
-        if (NeedsRestart(delivery.Settings, settings))
+        if (restarts)
         {
             await delivery.HandOverAsync(settings);
             Table.Remove(settings.Name);
@@ -546,6 +583,8 @@ internal sealed partial class ChannelConsumers(
             },
             Sampled = acknowledged => port.Sample(settings, acknowledged),
             Advised = port.Advise,
+            SavesTimes = SavesTimes,
+            RaiseLevel = () => raiseLevel(FormatLevels.ConsumerTimes),
             StoreLetters = letters.StoreAsync,
             LetterRefused = (consumer, sequence, reason) =>
             {

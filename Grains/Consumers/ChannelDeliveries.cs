@@ -10,7 +10,8 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>The deliveries of one channel for as long as this silo leads it.</summary>
 internal sealed partial class ChannelDeliveries(
-    ChannelReplica channel, DeliveryWays ways, IPublishPort channels, Func<string, StreamSettings?> findStream, ReplicaServices services, ILogger logger)
+    ChannelReplica channel, DeliveryWays ways, IPublishPort channels, Func<string, StreamSettings?> findStream, ReplicaServices services,
+    Func<int, Task> raiseLevel, ILogger logger)
 {
     private DeliveryTable<ulong, SubscriptionDelivery>? _table;
     private IDisposable? _listening;
@@ -18,7 +19,7 @@ internal sealed partial class ChannelDeliveries(
     private DeliveryTable<ulong, SubscriptionDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
     /// <summary>The channel's JetStream consumers, as opposed to its NATS Streaming subscriptions.</summary>
-    public ChannelConsumers Consumers { get; } = new(channel, ways.Port, new ConsumerDeadLetters(channel, channels, findStream), services, logger);
+    public ChannelConsumers Consumers { get; } = new(channel, ways.Port, new ConsumerDeadLetters(channel, channels, findStream), services, raiseLevel, logger);
 
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private Task<ulong> _inherited = Task.FromResult(ulong.MaxValue);

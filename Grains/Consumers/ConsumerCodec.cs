@@ -19,6 +19,7 @@ internal static partial class ConsumerCodec
     [MapperIgnoreSource(nameof(ConsumerSettings.StartAfter))]
     [MapperIgnoreSource(nameof(ConsumerSettings.StartTime))]
     [MapperIgnoreSource(nameof(ConsumerSettings.StartDeliveries))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreSource(nameof(ConsumerSettings.TakesOver))]
     public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
 
@@ -29,6 +30,7 @@ internal static partial class ConsumerCodec
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartAfter))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartTime))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.TakesOver))]
     public static partial ConsumerSettings ToSettings(ConsumerRecord record, string name);
 }

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Bayou.Storage;
 
 namespace Bayou.Grains.Consumers;
@@ -17,12 +18,22 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Bytes of a turn that a message uses up if it is held or gone.</summary>
     private const int PassedBytes = 16;
 
+    /// <summary>A sweep looks at every waiting message. For each so many, the pause before the next one grows by a millisecond.</summary>
+    private const ulong SweptPerMillisecond = 256;
+
     /// <summary>Null for a consumer that was never ordered, as is <see cref="_keys"/>.</summary>
     private KeyOrder? _order;
     private KeyReader? _keys;
 
-    /// <summary>When to check whether a message is gone that would hold up its key for good.</summary>
-    private long LooksForBlockersAt => _order is not null && _receivers.Count > 0 && _plan.Failed.GivenUp.Count > 0 ? _tidiesAt : Never;
+    /// <summary>How many messages were gone from the channel at the last sweep.</summary>
+    private ulong _sweptGone;
+    private long _sweepsAt;
+
+    /// <summary>Whether a message that is gone could hold up its key, or keep its place, for longer than an ack wait.</summary>
+    private bool MayBeHeldUp => _plan.Failed.GivenUp.Count > 0 || _order is { WaitingCount: > 0 };
+
+    /// <summary>When to check whether a message is gone that holds up its key.</summary>
+    private long LooksForBlockersAt => _order is not null && _receivers.Count > 0 && MayBeHeldUp ? _tidiesAt : Never;
 
     /// <summary>Whether a held message is about to be sent.</summary>
     private bool HasHeldToSend =>
@@ -112,6 +123,13 @@ internal sealed partial class ConsumerDelivery
             return true;
         }
 
+        if (IsLeftToOthers(record))
+        {
+            order.DropReady();
+            bytes += PassedBytes;
+            return true;
+        }
+
         // A message that was held behind another cannot have been sent by any leader.
         if (HasToWait(record, now) || !TryWrite(record, deliveries: 1, order.WaitingCount - 1, now, ref bytes))
         {
@@ -129,6 +147,10 @@ internal sealed partial class ConsumerDelivery
         {
             Pass(sequence);
             End(sequence);
+        }
+        else if (isInherited && IsLeftToOthers(record))
+        {
+            // It stays pending in the log, since an ack would remove it from the queue. So it comes again if the filter is put back.
         }
         else if (_keys.HashOf(record) is var key && !order.IsBusy(key))
         {
@@ -154,6 +176,26 @@ internal sealed partial class ConsumerDelivery
         bytes += PassedBytes;
         PassOlder();
         return true;
+    }
+
+    /// <summary>Whether a job of a work queue was held under an earlier filter, and may belong to another consumer by now.</summary>
+    private bool IsLeftToOthers(in Record record) =>
+        Channel.Stream?.Retention == StreamRetention.WorkQueue && _matches?.Filter.Matches(Channel.Subjects.Of(record)) == false;
+
+    private void SweepIfDue(long now)
+    {
+        if (_order is not { WaitingCount: > 0 } order || now < _sweepsAt)
+        {
+            return;
+        }
+
+        var last = Channel.LastSequence;
+        var gone = last - Channel.CountBetween(0, last);
+        if (gone != _sweptGone)
+        {
+            (_sweptGone, _sweepsAt) = (gone, now + ((long)(order.WaitingCount / SweptPerMillisecond) * TimeSpan.TicksPerMillisecond));
+            Sweep();
+        }
     }
 
     /// <summary>Forgets the waiting messages that were removed from the stream.</summary>

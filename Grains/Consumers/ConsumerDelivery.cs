@@ -96,7 +96,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
         _number = number;
-        Begin(new ConsumerPlan(settings, BeginOrder(start.State), start.After, Now));
+        Begin(new ConsumerPlan(settings, BeginOrder(start.State), start.After, Now, UnixMilliseconds));
         _group = new PriorityGroup(group => new ConsumerPin(createPinId(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
         _receivers = new ConsumerReceivers(settings, open, Pump, onFailed, _group);
         _listening = Listen(start.Matches);
@@ -104,6 +104,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _pace = PaceOf(settings);
         if (start.State is not null)
         {
+            ResumeTimes(start.State);
+
             // An earlier leader has announced the pause.
             _pausedUntil = settings.PausedUntil > UnixNow ? settings.PausedUntil : 0;
             _receivers.BeginPush(Now, OnSubscribed);
@@ -135,7 +137,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
     protected override long NextDue => Math.Min(
         Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt)),
-        Math.Min(Math.Min(_resumesAt, LooksForRoomAt), Math.Min(_group.PinEndsAt(Settings), LooksForBlockersAt)));
+        Math.Min(Math.Min(Math.Min(_resumesAt, SavesWaitsAt), LooksForRoomAt), Math.Min(_group.PinEndsAt(Settings), LooksForBlockersAt)));
 
     /// <summary>
     /// When a consumer without room next checks whether the stream's limits have removed a pending message. A filtered consumer is woken only by its own
@@ -268,8 +270,25 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             throw ProposalQueue.NotLeader(leader: null);
         }
 
+        if (isConfirmed)
+        {
+            await AwaitSavedDelaysAsync(acks);
+        }
+
         return Settings.Acks != ConsumerAcks.None;
     });
+
+    /// <summary>Completes when the log has all that the delivery knows.</summary>
+    public Task ReportAsync() => Executor.RunAsync(async () =>
+    {
+        _plan.CatchUp();
+        return Progress is not { } progress || await progress.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
+    });
+
+    /// <summary>The first message before a sequence whose dead letter is not stored yet; 0 for none.</summary>
+    public Task<ulong> FindOwedLetterAsync(ulong before) => Executor.RunAsync(() => Task.FromResult(
+        _plan.Failed.GivenUp.FirstOrDefault(sequence =>
+            HasDeadLetters && sequence < before && !_plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence))));
 
     /// <summary>The consumer's position and counts.</summary>
     public Task<ConsumerStats> InspectAsync() => Executor.RunAsync(() => Task.FromResult(Inspect()));
@@ -311,7 +330,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
         // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
         var after = sequence > 0 ? Math.Min(sequence - 1, ConsumerPlan.MaxPosition)
-            : BeforeWaiting(Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1 : _plan.AckFloor.Sequence);
+            : BeforeWaiting(Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1 : _plan.FloorBeforeLetters);
         if (_number is { } number)
         {
             _isHeld = true;
@@ -380,7 +399,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _gone = new GoneMessages(Channel, plan, End);
         if (_number is { } logged)
         {
-            Report(logged, plan, plan.LastSent);
+            Report(logged, plan, plan.LastSent, AddTimes);
         }
     }
 
@@ -398,14 +417,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     {
         _gone.EndAll();
         _receivers.LookAtAll(Now);
-
-        // With receivers, the held messages that limits have removed are dropped as they come up.
-        if (_receivers.Count == 0 && _order?.FindFirstWaiting() < Channel.FirstSequence)
-        {
-            Sweep();
-        }
-
-        var floor = BeforeWaiting(_plan.AckFloor.Sequence);
+        SweepIfDue(Now);
+        var floor = BeforeWaiting(_plan.FloorBeforeLetters);
         return new ConsumerStats
         {
             Settings = Settings,
@@ -478,15 +491,21 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             OnGivenUp(sequence);
         }
 
-        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged && !HasDeadLetters)
+        // A stream that is being restored gets its retention only when it opens.
+        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged && !HasDeadLetters && Channel.Stream?.Phase != StreamPhase.Restoring)
         {
             End(_plan.Failed.GivenUp.First());
         }
 
-        if (!_plan.HasRoom || (_plan.Failed.GivenUp.Count > 0 && now >= _tidiesAt))
+        if (!_plan.HasRoom || (MayBeHeldUp && now >= _tidiesAt))
         {
             _gone.EndAll();
             _tidiesAt = now + TidyPause;
+        }
+
+        if (_order is { IsFull: true })
+        {
+            SweepIfDue(now);
         }
 
         _receivers.Attend(now, _plan.Deliveries, _plan.LastSent);
@@ -526,6 +545,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
         SettleIfDue(_order);
         StoreIfDue();
+        SaveWaitsIfDue(now);
     }
 
     private void NotePause(long now)

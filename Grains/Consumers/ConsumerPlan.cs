@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -15,6 +16,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 {
     /// <summary>A consumer may wait beyond the end of its stream, up to here. No stream gets that far, and sums with it do not overflow.</summary>
     public const ulong MaxPosition = 1UL << 62;
+
+    /// <summary>Longer than any delay that a client can name, and short enough for sums of ticks.</summary>
+    private const long MaxWaitMilliseconds = 365_000 * TimeSpan.MillisecondsPerDay;
 
     private readonly PendingMessages<Sent> _pending = new();
 
@@ -37,8 +41,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>The oldest pending message that has ended since <see cref="_shownFloor"/> was brought up to date.</summary>
     private ulong _oldestEnded = ulong.MaxValue;
 
-    /// <summary>Resumes from the state in the log. A client may still be working on a pending message, so its ack wait restarts.</summary>
-    public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now)
+    /// <summary>
+    /// Resumes from the state in the log. Delays and backoffs go on, for which <paramref name="unixMilliseconds"/> is the present on the log's clock. A client
+    /// may still be working on any other pending message, so its ack wait restarts.
+    /// </summary>
+    public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now, long unixMilliseconds = 0)
     {
         _settings = settings;
         _policy = PolicyOf(settings);
@@ -54,12 +61,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             {
                 if (!Failed.IsGivenUp(sequence))
                 {
-                    Resume(sequence, now + WaitAfter(1 + Failed.CountOf(sequence)));
+                    Resume(sequence, state!.Waits.GetValueOrDefault(sequence), now, unixMilliseconds);
                 }
             }
         }
 
-        _inheritedFloor = Deliveries - Math.Min(Deliveries, (ulong)_pending.Count);
+        _inheritedFloor = Math.Min(Deliveries - Math.Min(Deliveries, (ulong)_pending.Count), state?.Activity?.FloorDeliveries ?? ulong.MaxValue);
         (LastDelivered, _shownFloor) = (LastSent, new(AckFloor.Deliveries, AckFloor.Sequence));
     }
 
@@ -105,12 +112,19 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public long? NextDeadline => _pending.NextDue is < long.MaxValue and var deadline ? deadline : null;
 
     /// <summary>
-    /// The delivery number and the sequence up to which everything is acknowledged. An earlier leader's delivery numbers are not known, so its pending messages
+    /// The delivery number and the sequence up to which everything is acknowledged. Where the log lacks an earlier leader's number, its pending messages
     /// count as its last deliveries.
     /// </summary>
     public (ulong Deliveries, ulong Sequence) AckFloor => _numbers.TryPeek(out var number, out _) && _sequences.TryPeek(out _, out var sequence)
         ? (number > 0 ? (ulong)number - 1 : _inheritedFloor, sequence - 1)
         : (Deliveries, LastSent);
+
+    /// <summary>The sequence of <see cref="AckFloor"/>, but before any message whose dead letter is owed, or holds its key.</summary>
+    public ulong FloorBeforeLetters =>
+        _settings.DeadLetters.Length > 0 && Failed.GivenUp.Count > 0 ? Math.Min(AckFloor.Sequence, Failed.GivenUp.First() - 1) : AckFloor.Sequence;
+
+    /// <summary>Whether any message has a wait that belongs in the log. Looks at every pending one.</summary>
+    public bool HasLoggedWaits => _pending.Sequences.Any(sequence => _pending[sequence].IsWaitLogged);
 
     /// <summary>
     /// The ack floor that clients are shown. As in nats-server only an ack or a removal moves it, so it may lie before <see cref="AckFloor"/>: behind it can be
@@ -144,7 +158,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         foreach (var (sequence, begun) in waiting)
         {
             ref var sent = ref _pending[sequence];
-            _pending.Schedule(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
+            Reschedule(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
         }
 
         // Those that are due already keep their places, and the others follow in the order of their sequences.
@@ -154,7 +168,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             ref var sent = ref _pending[sequence];
             if (!_again.Contains((sent.Since, sequence)) && (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries))
             {
-                _pending.Schedule(sequence, ref sent, behindDue);
+                Reschedule(sequence, ref sent, behindDue);
             }
         }
 
@@ -175,6 +189,21 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public long FindLastDeadline() =>
         _pending.Sequences.Select(sequence => _pending[sequence] is { DueAt: not DeliveryPump.Never } sent ? sent.DueAt : _pending[sequence].Since)
             .DefaultIfEmpty().Max();
+
+    /// <summary>When the delay or backoff of a message ends, and whether the message was sent after its last failure; null if it has neither.</summary>
+    public (long DueAt, bool IsSent)? FindLoggedWait(ulong sequence) =>
+        !_pending.TryGet(sequence, out var sent) || !sent.IsWaitLogged || sent.IsGivenUp ? null
+        : sent.DueAt == DeliveryPump.Never ? (sent.Since, false)
+        : (sent.DueAt, !sent.IsCounted);
+
+    /// <summary>Has the next report repeat all delays and backoffs.</summary>
+    public void RenewLoggedWaits()
+    {
+        foreach (var sequence in _pending.Sequences.Where(sequence => _pending[sequence].IsWaitLogged))
+        {
+            Failed.Renew(sequence);
+        }
+    }
 
     public ulong CountTo(ulong sequence) => Selection is { } selection ? selection.Count(LastSent, sequence)
         : sequence > LastSent ? sequence - LastSent
@@ -208,7 +237,21 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
 
         var first = _pending.TryGet(sequence, out var before) && before.FirstNumber > 0 ? before.FirstNumber : Deliveries;
-        Keep(sequence, new Sent { Deliveries = deliveries, FirstNumber = first, Number = Deliveries, SentAt = now, DueAt = now + WaitAfter(deliveries) });
+        var hasBackoff = deliveries > 1 && _settings.Backoff.Length > 0 && Failed.CountOf(sequence) > 0;
+        if (hasBackoff || before.IsWaitLogged)
+        {
+            Failed.Renew(sequence);
+        }
+
+        Keep(sequence, new Sent
+        {
+            Deliveries = deliveries,
+            FirstNumber = first,
+            Number = Deliveries,
+            SentAt = now,
+            DueAt = now + WaitAfter(deliveries),
+            IsWaitLogged = hasBackoff,
+        });
         return false;
     }
 
@@ -339,6 +382,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             else
             {
                 sent.IsCounted = false;
+                sent.IsWaitLogged |= _settings.Backoff.Length > 0;
                 _again.Add((sent.Since, sequence));
             }
         }
@@ -382,29 +426,63 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     }
 
     /// <summary>Makes a message pending again that an earlier leader sent.</summary>
-    private void Resume(ulong sequence, long dueAt)
+    private void Resume(ulong sequence, RedeliveryWait? wait, long now, long unixMilliseconds)
     {
         var failed = Failed.CountOf(sequence);
+        if (wait is null)
+        {
+            // The message may not have been sent again since its last failed delivery. If every new leader counted a failure, it would be given up unsent.
+            Keep(sequence, new Sent { Deliveries = 1 + failed, DueAt = now + WaitAfter(1 + failed), IsCounted = failed > 0 });
+            return;
+        }
 
-        // The message may not have been sent again since its last failed delivery. If every new leader counted a failure, it would be given up unsent.
-        Keep(sequence, new Sent { Deliveries = 1 + failed, DueAt = dueAt, IsCounted = failed > 0 });
+        var left = Math.Clamp(wait.DueAt, unixMilliseconds, unixMilliseconds + MaxWaitMilliseconds) - unixMilliseconds;
+        Keep(sequence, new Sent
+        {
+            Deliveries = wait.IsSent ? 1 + failed : Math.Max(1, failed),
+            DueAt = now + (left * TimeSpan.TicksPerMillisecond),
+            IsCounted = !wait.IsSent,
+            IsWaitLogged = true,
+        });
     }
 
     private void SendAgain(in ConsumerAck ack, long now)
     {
-        if (!_pending.TryGet(ack.Sequence, out var pending) || _again.Contains((pending.Since, ack.Sequence)))
+        ref var sent = ref _pending[ack.Sequence];
+        if (Unsafe.IsNullRef(ref sent))
         {
             return;
         }
 
-        ref var sent = ref _pending[ack.Sequence];
+        if (_again.Contains((sent.Since, ack.Sequence)))
+        {
+            if (ack.Delay <= TimeSpan.Zero)
+            {
+                return;
+            }
+
+            // Its ack wait has just run out, or an earlier leader sent it.
+            WaitNoMore(ack.Sequence);
+            sent.IsCounted = Failed.CountOf(ack.Sequence) > 0;
+        }
+
         if (!sent.IsCounted || ack.Deliveries > Failed.CountOf(ack.Sequence))
         {
             sent.IsCounted = true;
             sent.IsGivenUp |= Failed.Add(ack.Sequence);
         }
 
-        _pending.Schedule(ack.Sequence, ref sent, sent.IsGivenUp ? now : now + ack.Delay.Ticks);
+        sent.IsWaitLogged |= ack.Delay > TimeSpan.Zero;
+        Reschedule(ack.Sequence, ref sent, sent.IsGivenUp ? now : now + ack.Delay.Ticks);
+    }
+
+    private void Reschedule(ulong sequence, ref Sent sent, long dueAt)
+    {
+        _pending.Schedule(sequence, ref sent, dueAt);
+        if (sent.IsWaitLogged)
+        {
+            Failed.Renew(sequence);
+        }
     }
 
     private void WaitNoMore(ulong sequence)
@@ -420,7 +498,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         ref var sent = ref _pending[sequence];
         if (!Unsafe.IsNullRef(ref sent) && sent.DueAt != DeliveryPump.Never)
         {
-            _pending.Schedule(sequence, ref sent, now + wait);
+            Reschedule(sequence, ref sent, now + wait);
         }
     }
 
@@ -473,6 +551,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
         /// <summary>That failed delivery reached the delivery limit.</summary>
         public bool IsGivenUp;
+
+        /// <summary>The wait is a delay or a backoff, which the next leader is to go on with.</summary>
+        public bool IsWaitLogged;
 
         public long DueAt { get; set; }
     }

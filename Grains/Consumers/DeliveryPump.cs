@@ -66,8 +66,8 @@ internal abstract class DeliveryPump
     protected abstract void Release();
 
     /// <summary>Starts reporting a plan's progress to the log, under the number of its subscription.</summary>
-    protected ProgressReporter Report(ulong number, IDeliveryProgress plan, ulong lastSent) =>
-        Progress = new ProgressReporter(number, Channel, plan, lastSent, Executor, Time, Pump, OnFailed);
+    protected ProgressReporter Report(ulong number, IDeliveryProgress plan, ulong lastSent, Action<Channels.Log.Progress>? complete = null) =>
+        Progress = new ProgressReporter(number, Channel, plan, lastSent, Executor, Time, Pump, OnFailed) { Complete = complete };
 
     /// <summary>Queues one turn of the pump, however often it is called before that runs. Any thread.</summary>
     protected void Wake()

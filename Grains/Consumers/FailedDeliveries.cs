@@ -54,7 +54,7 @@ public sealed class FailedDeliveries
     /// <summary>Forgets which counts changed, once they are in the log or on their way there.</summary>
     public void ClearNews() => _news.Clear();
 
-    /// <summary>Marks a message's count as changed again, after its report failed to reach the log.</summary>
+    /// <summary>Has a message's count reported again: its wait has changed, or its report failed to reach the log.</summary>
     public void Renew(ulong sequence)
     {
         if (_counts.ContainsKey(sequence))

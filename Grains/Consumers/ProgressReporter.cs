@@ -61,6 +61,9 @@ internal sealed class ProgressReporter
         _timer = time.CreateTimer(_ => executor.Post(OnDue), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Adds to each report what only its delivery knows.</summary>
+    public Action<Progress>? Complete { get; init; }
+
     /// <summary>The sequence up to which the log allows the subscription to send.</summary>
     public ulong Reserved { get; private set; }
 
@@ -209,6 +212,7 @@ internal sealed class ProgressReporter
             progress.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = _plan.Failed.CountOf(sequence) });
         }
 
+        Complete?.Invoke(progress);
         _acknowledged.Clear();
         _plan.Failed.ClearNews();
         (_reportedLastSent, _reportedDeliveries) = (_plan.LastSent, _plan.Deliveries);

@@ -1,4 +1,6 @@
+using System.Collections.ObjectModel;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
@@ -11,6 +13,12 @@ internal sealed record SubscriptionSnapshot(
 {
     /// <summary>Deliveries of a consumer so far.</summary>
     public ulong Deliveries { get; init; }
+
+    /// <inheritdoc cref="SubscriptionState.Waits"/>
+    public IReadOnlyDictionary<ulong, RedeliveryWait> Waits { get; init; } = ReadOnlyDictionary<ulong, RedeliveryWait>.Empty;
+
+    /// <inheritdoc cref="SubscriptionState.Activity"/>
+    public ConsumerActivity? Activity { get; init; }
 
     public bool IsQueueGroup => QueueGroup.Length > 0;
 
@@ -52,5 +60,7 @@ internal sealed record SubscriptionSnapshot(
             new Dictionary<ulong, uint>(state.Failed), [.. state.Members])
         {
             Deliveries = state.Deliveries,
+            Waits = state.Waits is { } waits ? new Dictionary<ulong, RedeliveryWait>(waits) : ReadOnlyDictionary<ulong, RedeliveryWait>.Empty,
+            Activity = state.Activity,
         };
 }

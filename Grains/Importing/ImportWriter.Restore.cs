@@ -88,7 +88,8 @@ public sealed partial class ImportWriter
         var machine = ChannelStateMachine.Restore(part.Body.Span);
         if (machine.Consumers.Count > 0)
         {
-            Raise(FormatLevels.Streams);
+            // The level may have been raised after the backup wrote its head.
+            Raise(machine.Consumers.Any(static consumer => consumer.HasSavedTimes) ? FormatLevels.ConsumerTimes : FormatLevels.Streams);
         }
 
         if (machine.CountMessages(log.LastSequence + 1, machine.LastSequence) == 0)

@@ -58,9 +58,16 @@ public sealed partial class ImportWriter
 
             foreach (var consumer in stream.Consumers)
             {
+                var countsGivenUp = stream.Source.Description.RequiredLevel is not null;
                 var record = consumer.Progress is null
                     ? Begin(consumer.Settings, machine, _store.OpenLog(group))
-                    : Resume(consumer, machine, stream.Source.Description.RequiredLevel is not null);
+                    : SavedProgress.Convert(consumer.Progress, consumer.Settings, machine.LastSequence, machine.Holds, countsGivenUp, now);
+                if (record.Failed.Any(static failed => failed.Wait is not null))
+                {
+                    Raise(FormatLevels.ConsumerTimes);
+                    SavedProgress.MarkTimes(record, isSaved: true);
+                }
+
                 (record.Number, record.DurableName, record.ReservedTo) = (machine.NextNumber, consumer.Settings.Name, record.LastSent);
                 machine.Apply(new ChannelCommand { CreateSubscription = record });
             }
@@ -113,38 +120,6 @@ public sealed partial class ImportWriter
             _ => Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition),
         });
         return new SubscriptionRecord { LastSent = after, Consumer = ConsumerCodec.ToRecord(settings, isOfNewest ? machine.LastSequence : 0, after) };
-    }
-
-    /// <summary>
-    /// A consumer with its progress. Where its file <paramref name="countsGivenUp"/>, all that it was sent and that is not listed was acknowledged, so a work
-    /// queue may drop what nats-server had not yet dropped. Older files cannot tell such a message from one that was given up.
-    /// </summary>
-    private static SubscriptionRecord Resume(ImportedConsumer consumer, ChannelStateMachine machine, bool countsGivenUp)
-    {
-        var (settings, progress) = (consumer.Settings, consumer.Progress!);
-
-        // A consumer is ahead of its stream where it waits for a sequence, or where a crash took the last messages. Their sequences will be given again.
-        var lastSent = Math.Min(progress.LastSent, Math.Max(machine.LastSequence, Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition)));
-        var passedTo = countsGivenUp && settings.Start == ConsumerStart.Sequence ? Math.Min(settings.StartAfter, lastSent) : lastSent;
-        var record = new SubscriptionRecord
-        {
-            LastSent = lastSent,
-            Deliveries = Math.Min(progress.Deliveries, ConsumerPlan.MaxPosition),
-            Consumer = ConsumerCodec.ToRecord(settings, newestUntil: 0, passedTo),
-        };
-        var limit = settings.MaxDeliveries > 0 ? (ulong)settings.MaxDeliveries : int.MaxValue;
-        var unacknowledged = progress.Pending.Union(progress.Redeliveries.Where(counted => counted.Value + 1 >= limit).Select(static counted => counted.Key));
-        foreach (var sequence in unacknowledged.Where(sequence => sequence <= lastSent && machine.Holds(sequence)).Order())
-        {
-            record.Pending.Add(new Channels.Log.Range { First = sequence, Last = sequence });
-            if (progress.Redeliveries.GetValueOrDefault(sequence) is > 0 and var again)
-            {
-                // The log counts failed deliveries. A message that has had its last one must not get another.
-                record.Failed.Add(new FailedMessage { Sequence = sequence, Deliveries = (uint)(again >= limit - 1 ? limit : again) });
-            }
-        }
-
-        return record;
     }
 
     private int LevelOf(StreamSettings stream) => Math.Max(

@@ -31,7 +31,7 @@ public sealed partial class ChannelGrain
             }
         }
 
-        return await channel.QueryAsync(machine => machine.Hold == hold ? new BatchBytes(machine.Save()) : (BatchBytes?)null);
+        return await channel.QueryAsync(machine => machine.Hold == hold ? new BatchBytes(machine.Save(withUnsaved: true)) : (BatchBytes?)null);
     });
 
     private async Task<bool> ComesToRestAsync(ChannelReplica channel)

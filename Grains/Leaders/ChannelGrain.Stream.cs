@@ -165,12 +165,12 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 
-    public Task<ConsumerStats[]?> InspectConsumersAsync(string? name) => ReadStreamAsync(async (channel, hasStopped) =>
+    public Task<ConsumerStats[]?> InspectConsumersAsync(string? name, bool withProgress = false) => ReadStreamAsync(async (channel, hasStopped) =>
     {
         var group = await host.DescribeAsync(channel);
         var consumers = await (hasStopped
-            ? channel.QueryAsync(machine => StoppedInspection.ConsumersOf(machine, name))
-            : deliveries.ConsumersOf(channel.Group)!.InspectAsync(name));
+            ? channel.QueryAsync(machine => StoppedInspection.ConsumersOf(machine, name, withProgress))
+            : deliveries.ConsumersOf(channel.Group)!.InspectAsync(name, withProgress));
         return (ConsumerStats[]?)[.. consumers.Select(consumer => StreamInspection.WithGroup(consumer, group))];
     });
 

@@ -162,7 +162,8 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
             return;
         }
 
-        var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Registry.Streams.Find, host.Services, logger);
+        var begun = new ChannelDeliveries(
+            channel, new DeliveryWays(port, host.Subscriptions), channels, host.Registry.Streams.Find, host.Services, host.RequireLevelAsync, logger);
         if (_channels.TryAdd(channel.Group, begun))
         {
             begun.Begin(() => _channels.TryRemove(new(channel.Group, begun)));

@@ -8,12 +8,12 @@ namespace Bayou.Grains.Leaders;
 internal static class StoppedInspection
 {
     /// <summary>Describes all consumers in the order of their names, or only the named one. On the channel's worker.</summary>
-    public static ConsumerStats[] ConsumersOf(ChannelStateMachine machine, string? name) =>
+    public static ConsumerStats[] ConsumersOf(ChannelStateMachine machine, string? name, bool withProgress = false) =>
     [
         .. machine.Consumers
             .Where(consumer => consumer.Consumer is { IsVolatile: false } && (name is null || consumer.DurableName == name))
             .OrderBy(static consumer => consumer.DurableName, StringComparer.Ordinal)
-            .Select(consumer => Describe(consumer, machine)),
+            .Select(consumer => Describe(consumer, machine) with { Progress = withProgress ? SavedProgress.Write(consumer) : null }),
     ];
 
     /// <summary>Without the stream's subjects, the count of waiting messages includes those that a filter would leave out.</summary>
@@ -27,7 +27,9 @@ internal static class StoppedInspection
             DeliveryCount = plan.Deliveries,
             LastDelivered = plan.LastSent,
             AckFloorCount = plan.AckFloor.Deliveries,
-            AckFloor = plan.AckFloor.Sequence,
+            AckFloor = plan.FloorBeforeLetters,
+            LastDeliveryTime = consumer.Activity?.LastDelivery ?? 0,
+            LastAckTime = consumer.Activity?.LastAck ?? 0,
             ShownFloor = plan.ShownFloor,
             FirstGivenUp = plan.Failed.GivenUp.FirstOrDefault(),
             AckPendingCount = plan.PendingCount,

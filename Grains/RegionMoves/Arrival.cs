@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using Bayou.Grains.Administration;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.LiveMigration;
@@ -149,6 +151,11 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         {
             SourceOffset[] sources = [.. handover.Sources.Select(static source => new SourceOffset(source.Source, source.Sequence))];
             await channel.LogSourcesAsync(stream => stream.Sources.Restore(sources));
+            foreach (var consumer in handover.State.Consumers)
+            {
+                SavedProgress.MarkTimes(consumer, isSaved: host.Level >= FormatLevels.ConsumerTimes);
+            }
+
             await channel.ProposeAsync(new ChannelCommand { Adopt = handover.State });
         }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -212,7 +213,9 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                 State = new Adopt
                 {
                     Hold = hold,
-                    Consumers = { machine.Consumers.Select(static consumer => consumer.ToRecord()) },
+
+                    // The new home may have older servers, and decides itself whether the times are saved.
+                    Consumers = { machine.Consumers.Select(static consumer => SavedProgress.MarkTimes(consumer.ToRecord(withUnsaved: true), isSaved: false)) },
                     Schedules = { machine.Schedules.ToRecords() },
                 },
                 Sources = { stats.Memory!.Sources.Select(static source => new SourcePosition { Source = source.Source, Sequence = source.Sequence }) },

@@ -161,7 +161,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     {
         Messages = (long)state.CountMessages(state.FirstSequence, state.LastSequence),
         Sources = [.. state.Sources.Where(static logged => !RestoreMark.IsKey(logged.Key)).Select(static at => new SourceOffset(at.Key, at.Value))],
-        Consumers = StoppedInspection.ConsumersOf(state, name: null).Select(Resume),
+        Consumers = StoppedInspection.ConsumersOf(state, name: null, withProgress: true).Select(Resume),
         Durables = [.. state.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ChannelGrain.ToDurable)],
     };
 
@@ -169,6 +169,6 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     {
         // In a stream that removes acknowledged messages, one that was given up must stay.
         var keepsGivenUp = _wanted!.Retention != StreamRetention.Limits && consumer.FirstGivenUp > 0 && consumer.FirstGivenUp <= consumer.AckFloor;
-        return LoadEnd.Resume(consumer.Settings, keepsGivenUp ? consumer.FirstGivenUp - 1 : consumer.AckFloor, consumer.AckFloorCount);
+        return LoadEnd.Resume(consumer.Settings, keepsGivenUp ? consumer.FirstGivenUp - 1 : consumer.AckFloor, consumer.AckFloorCount, consumer.Progress);
     }
 }

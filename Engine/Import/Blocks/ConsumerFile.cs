@@ -22,8 +22,16 @@ public sealed class ConsumerFile
     /// <summary>Sequences of the messages that wait for their acks.</summary>
     public SortedSet<ulong> Pending { get; } = [];
 
+    /// <summary>
+    /// When the ack wait of each pending message began, in Unix seconds. A delayed nak moves this time so that the wait ends with the delay.
+    /// </summary>
+    public Dictionary<ulong, long> WaitsBegun { get; } = [];
+
     /// <summary>Deliveries beyond the first one, by sequence. A message that is counted here and is not pending was given up.</summary>
     public Dictionary<ulong, ulong> Redeliveries { get; } = [];
+
+    /// <summary>Whether some bytes begin like such a file. No protobuf message does.</summary>
+    public static bool IsOne(ReadOnlySpan<byte> bytes) => bytes is [Magic, ..];
 
     /// <exception cref="InvalidDataException">The file is damaged, or of an unknown version.</exception>
     public static ConsumerFile Read(ReadOnlySpan<byte> file)
@@ -53,13 +61,15 @@ public sealed class ConsumerFile
         }
 
         var pending = reader.ReadNumber();
-        reader.SkipNumbers(pending > 0 ? 1 : 0);
+        var baseTime = pending > 0 ? reader.ReadSigned() : 0;
         for (; pending > 0; pending--)
         {
-            state.Pending.Add(state.AckedSequence + reader.ReadNumber());
+            var sequence = state.AckedSequence + reader.ReadNumber();
+            state.Pending.Add(sequence);
 
-            // The time of the delivery, and in version 2 its number.
-            reader.SkipNumbers(version);
+            // Version 2 has the number of the delivery, and counts its time backwards.
+            reader.SkipNumbers(version - 1);
+            state.WaitsBegun[sequence] = version == 1 ? baseTime + reader.ReadSigned() : baseTime - reader.ReadSigned();
         }
 
         for (var count = reader.ReadNumber(); count > 0; count--)

@@ -27,7 +27,13 @@ internal static class ConsumerReplay
             switch (operation)
             {
                 case Operation.Delivered:
-                    Deliver(state ??= new(), reader.ReadNumber(), reader.ReadNumber(), reader.ReadNumber(), policy != "none", limit);
+                    var (delivery, sequence, count) = (reader.ReadNumber(), reader.ReadNumber(), reader.ReadNumber());
+                    Deliver(state ??= new(), delivery, sequence, count, policy != "none", limit);
+                    if (state.Pending.Contains(sequence))
+                    {
+                        state.WaitsBegun[sequence] = reader.ReadSigned() / 1_000_000_000;
+                    }
+
                     break;
                 case Operation.Acknowledged:
                     reader.ReadNumber();
@@ -80,6 +86,7 @@ internal static class ConsumerReplay
         }
 
         state.Pending.Remove(sequence);
+        state.WaitsBegun.Remove(sequence);
         state.Redeliveries.Remove(sequence);
     }
 }

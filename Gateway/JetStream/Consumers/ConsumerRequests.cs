@@ -127,7 +127,12 @@ internal sealed class ConsumerRequests(
         }
 
         var change = await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
-        return change?.Consumer is { } reset ? Describe(reset) with { ResetSequence = reset.LastDelivered + 1 } : ApiErrors.ConsumerNotFound;
+        return change switch
+        {
+            { Consumer: { } reset } => Describe(reset) with { ResetSequence = reset.LastDelivered + 1 },
+            { Outcome: ConsumerOutcome.Unavailable } => ApiErrors.ConsumerInvalidReset(change.Reason),
+            _ => ApiErrors.ConsumerNotFound,
+        };
     }
 
     /// <summary>A reset must not bring a consumer messages that its deliver policy leaves out.</summary>
@@ -274,8 +279,8 @@ internal sealed class ConsumerRequests(
         && streams.Account.FindLimits(stream.Replicas)?.MaxConsumers is null && (await ReadPageAsync(stream, offset: 0, limit: 1)).Count >= limit;
 
     /// <summary>All consumers of a stream, by name.</summary>
-    public async Task<IReadOnlyList<ConsumerInfo>> DescribeAllAsync(StreamSettings stream) =>
-        [.. (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(null)) ?? [])
+    public async Task<IReadOnlyList<ConsumerInfo>> DescribeAllAsync(StreamSettings stream, bool withProgress = false) =>
+        [.. (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(null, withProgress)) ?? [])
             .OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Select(Describe)];
 
     private async Task<object> ListAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body)
@@ -314,6 +319,7 @@ internal sealed class ConsumerRequests(
         AckFloor = SequenceOf(
             consumer.ShownFloor?.Deliveries ?? consumer.AckFloorCount, consumer.ShownFloor?.Sequence ?? consumer.AckFloor, consumer.LastAckTime),
         Position = new(consumer.AckFloorCount, consumer.AckFloor, consumer.FirstGivenUp <= consumer.AckFloor ? consumer.FirstGivenUp : 0),
+        Progress = consumer.Progress,
         AckPendingCount = consumer.AckPendingCount,
         RedeliveredCount = consumer.RedeliveredCount,
         WaitingCount = consumer.WaitingCount,

@@ -19,9 +19,13 @@ internal sealed record ConsumerInfo
 
     public required SequenceInfo Delivered { get; init; }
 
-    /// <summary>The position at which the consumer resumes after a restore.</summary>
+    /// <summary>The position at which the consumer resumes after a restore that cannot use its progress.</summary>
     [JsonIgnore]
     public ConsumerPosition Position { get; init; }
+
+    /// <inheritdoc cref="ConsumerStats.Progress"/>
+    [JsonIgnore]
+    public byte[]? Progress { get; init; }
 
     /// <summary>All messages up to this position are acknowledged.</summary>
     public required SequenceInfo AckFloor { get; init; }

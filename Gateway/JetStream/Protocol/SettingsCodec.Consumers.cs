@@ -39,6 +39,7 @@ internal static partial class SettingsCodec
     [MapPropertyFromSource(nameof(ConsumerSettings.DeadLetters), Use = nameof(DeadLettersOf))]
     [MapPropertyFromSource(nameof(ConsumerSettings.KeyWaits), Use = nameof(KeyWaits))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);
 
     private static string[] FiltersOf(IReadOnlyList<string> filters) => [.. filters.Where(static filter => filter != ChannelPattern.All)];

@@ -174,7 +174,8 @@ internal sealed class StreamBackupReader
         Consumers[name] = path[2] switch
         {
             "meta.inf" => consumer with { Config = ReadConsumer(content, out var created), Created = created },
-            "o.dat" => consumer with { Position = ConsumerPosition.Read(content) },
+            "o.dat" => consumer with { Position = ConsumerPosition.Read(content), Progress = consumer.Progress ?? content },
+            ArchivedConsumer.ProgressFile => consumer with { Progress = content },
             _ => consumer,
         };
     }
@@ -213,4 +214,11 @@ internal sealed class StreamBackupReader
 }
 
 /// <summary>A consumer in a backup.</summary>
-internal sealed record ArchivedConsumer(ConsumerConfig Config, DateTimeOffset Created, ConsumerPosition Position);
+internal sealed record ArchivedConsumer(ConsumerConfig Config, DateTimeOffset Created, ConsumerPosition Position)
+{
+    /// <summary>The file with a consumer's progress in Bayou's own format. nats-server and earlier versions ignore it.</summary>
+    public const string ProgressFile = "progress.dat";
+
+    /// <inheritdoc cref="ConsumerSettings.StartProgress"/>
+    public byte[]? Progress { get; init; }
+}

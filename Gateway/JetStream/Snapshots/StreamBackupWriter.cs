@@ -68,6 +68,10 @@ internal sealed class StreamBackupWriter : IDisposable
         var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
         AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config with { IsShown = false }));
         Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
+        if (consumer.Progress is { } progress)
+        {
+            Add(folder + ArchivedConsumer.ProgressFile, progress);
+        }
     }
 
     public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));

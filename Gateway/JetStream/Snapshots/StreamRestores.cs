@@ -321,7 +321,7 @@ internal sealed partial class StreamRestores(
             var furthest = backup.Memory is null ? Math.Max(last, Math.Max(1, consumer.Config.StartSequence) - 1) : ulong.MaxValue;
             var after = restore.Config.Retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp;
             var saved = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(restore.Config.Name), UnixTime.ToNanoseconds(consumer.Created));
-            return LoadEnd.Resume(saved, Math.Min(after, furthest), consumer.Position.Deliveries) with { IsVolatile = false };
+            return LoadEnd.Resume(saved, Math.Min(after, furthest), consumer.Position.Deliveries, consumer.Progress) with { IsVolatile = false };
         }
     }
 

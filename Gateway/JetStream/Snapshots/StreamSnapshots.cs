@@ -51,7 +51,7 @@ internal sealed class StreamSnapshots(
         // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
         var id = Chance.NewGuid().ToString("N");
         var (places, channel, stats) = await streams.UnlessAbsentAsync(stream!, async () => (
-            request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!),
+            request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!, withProgress: true),
             await FindChannelAsync(stream!),
             await InspectAsync(stream!, new StreamQuestion(WantsMemory: true, Pin: id))));
         var info = streams.Describe(stream!, stats);

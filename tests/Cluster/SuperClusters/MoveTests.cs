@@ -105,7 +105,7 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
                 Show(info.GetProperty("state"), "messages", "first_seq", "first_ts", "last_seq", "last_ts", "num_deleted", "consumer_count"),
                 Show(reader, "created", "config", "num_ack_pending", "num_pending"),
                 Show(reader.GetProperty("delivered"), "consumer_seq", "stream_seq"),
-                Show(reader.GetProperty("ack_floor"), "stream_seq"),
+                Show(reader.GetProperty("ack_floor"), "consumer_seq", "stream_seq"),
                 Show(await east.AskAsync("STREAM.MSG.GET.JOBS", """{"seq":104}"""), "message"));
         }
 

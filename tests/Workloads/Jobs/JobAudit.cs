@@ -112,18 +112,11 @@ internal sealed class JobAudit
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
     private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
     {
-        var gone = _queue.Jobs.Where(other => crew.HasWanted(other) && !IsStored(crew, other) && crew.Of(other).Confirmed is null).ToList();
         var isGivenUpAndKept = givenUp.Contains(job) && !_queue.RemovesAcknowledged;
         var isBehindRefusedLetter = isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job);
-        var isBehindGoneDelay = crew.IsOrdered && new Waits(crew, mine, [], gone.FindAll(other => crew.Of(other).IsPutOff)).Explain(job);
-        var mayLackRoomToBeHeld = crew is { IsOrdered: true, MostHeld: < int.MaxValue } && crew.Of(job).TerminatedAt is null
-            && gone.Exists(other => crew.Of(other).Deliveries == 0);
         var isBehindLetterOfRestore = crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job);
         return isGivenUpAndKept && MeetsRestore(crew, job, now) ? BeforeRestore
             : isBehindRefusedLetter ? "since another letter is refused"
-            : isGivenUpAndKept && crew.WasReset ? "given up before a reset, and without a letter"
-            : isBehindGoneDelay ? "behind a job that was put off and is gone"
-            : mayLackRoomToBeHeld ? "while jobs that are gone fill max_held"
             : isBehindLetterOfRestore ? BeforeRestore
             : null;
     }

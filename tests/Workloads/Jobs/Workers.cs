@@ -5,11 +5,17 @@ namespace Bayou.Workloads.Jobs;
 /// <summary>The workers of all consumers. They answer each job as its temper says, and judge what a delivery itself can show.</summary>
 internal sealed class Workers(Workload workload, Random random, JobQueue queue)
 {
+    /// <summary>How far a fault can move the clocks of two leaders apart.</summary>
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(4);
+
     private readonly double _longestWork = random.Pick(0.01, 0.3, 1.2);
     private TaskCompletionSource _hurry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TimeSpan _awayUntil;
     private bool _holdOn;
     private double _hurriedWork;
+
+    /// <summary>Delays outlast a restart once one was asked for while all servers were up, since that raises the format level.</summary>
+    private bool _areDelaysSaved;
 
     /// <summary>Whether they can do the jobs that they gave up before.</summary>
     public bool AreRepaired { get; set; }
@@ -97,7 +103,7 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue)
         {
             job.Message.Note(crew.Name, $"has not finished {before.Message}, of the same key:\n{before.Message.Life()}");
             var anomaly = crew.MayHaveGivenUp(before, World.Now) ? "overtakes a letter that its key waits for" : "overtakes an unfinished job of its key";
-            Report(crew.WasReset && !queue.RemovesAcknowledged ? $"{anomaly}, after a reset in a stream with limits" : anomaly, crew, job);
+            Report(anomaly, crew, job);
         }
 
         bool HoldsKey(Job other) => other.Sequence > 0 && other.Sequence < delivery.Sequence && crew.HasWanted(other) && crew.Of(other).DoneAt is null
@@ -123,16 +129,16 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue)
             Report("comes again after its ack was confirmed", crew, job);
         }
 
-        if (handling.Delay is { } delay && World.Now < delay.Until)
+        if (handling.Delay is { } delay && World.Now < delay.Until - (queue.Site.Troubles.AreBetween(delay.From, World.Now) ? ClockSkew : TimeSpan.Zero))
         {
             handling.Delay = null;
-            Report($"comes before the delay of its nak is over, {(World.Now - delay.From < crew.AckWait * 0.9 ? "at once" : "after an ack wait")}", crew, job);
+            Report("comes before the delay of its nak is over", crew, job);
         }
 
         if (handling.Deliveries == 1 && queue.IsWorkQueue && queue.Crews.TrueForAll(one => one.Of(job).Deliveries > 0)
             && queue.Crews.Count > 1 && queue.Crews.Exists(one => one.Of(job).IsBesideFilter))
         {
-            Report($"goes to two consumers of a work queue{(queue.Crews[0].IsOrdered ? ", since it was held when the queue was split" : "")}", crew, job);
+            Report("goes to two consumers of a work queue", crew, job);
         }
     }
 
@@ -161,7 +167,9 @@ internal sealed class Workers(Workload workload, Random random, JobQueue queue)
             case Temper.PutOff when World.IsStorming && isFirst:
                 var (from, delay) = (World.Now, random.Chance(0.5) ? TimeSpan.FromHours(1) : crew.AckWait * 2);
                 handling.IsPutOff = delay > World.Patience;
-                if (await NakAsync(worker, job, delivery, delay) && World.Now - notBefore < crew.AckWait * 0.9
+                var isConfirmed = await NakAsync(worker, job, delivery, delay);
+                _areDelaysSaved |= isConfirmed && handling.Deliveries == 1 && !queue.Site.Troubles.AreBetween(from - TimeSpan.FromSeconds(10), World.Now);
+                if (isConfirmed && _areDelaysSaved && World.Now - notBefore < crew.AckWait * 0.9
                     && handling.Deliveries == 1 && delivery.Count == 1)
                 {
                     handling.Delay = (from, from + (delay * 0.95));

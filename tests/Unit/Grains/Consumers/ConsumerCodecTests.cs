@@ -10,7 +10,7 @@ public sealed class ConsumerCodecTests
     private static readonly string[] OfTheStart =
     [
         nameof(ConsumerSettings.Start), nameof(ConsumerSettings.StartAfter), nameof(ConsumerSettings.StartTime), nameof(ConsumerSettings.StartDeliveries),
-        nameof(ConsumerSettings.TakesOver),
+        nameof(ConsumerSettings.StartProgress), nameof(ConsumerSettings.TakesOver),
     ];
 
     public static TheoryData<string> Settings => [.. typeof(ConsumerSettings).GetProperties().Select(static property => property.Name).Except(OfTheStart)];

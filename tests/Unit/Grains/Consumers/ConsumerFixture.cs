@@ -43,6 +43,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
 
     public Inboxes Inboxes { get; } = new();
 
+    /// <summary>Whether consumers fail to raise the format level, as beside a released server.</summary>
+    public bool HasOlderServer { get; set; }
+
     public ChannelReplica Channel => _channel!;
 
     public ChannelConsumers Consumers => _consumers!;
@@ -75,7 +78,8 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
     {
         _consumers?.End();
         _consumers = new ChannelConsumers(
-            Channel, Inboxes, new ConsumerDeadLetters(Channel, this, _host.Registry.Streams.Find), _host.Services with { Time = Time }, NullLogger.Instance);
+            Channel, Inboxes, new ConsumerDeadLetters(Channel, this, _host.Registry.Streams.Find), _host.Services with { Time = Time },
+            level => HasOlderServer ? Task.CompletedTask : _host.RequireLevelAsync(level), NullLogger.Instance);
     }
 
     public async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)

@@ -197,7 +197,7 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(7UL, subscription.Deliveries);
 
         // Where it begins is decided when it is created.
-        var begun = consumer with { Start = default, StartAfter = 0, StartTime = 0, StartDeliveries = 0, TakesOver = string.Empty };
+        var begun = consumer with { Start = default, StartAfter = 0, StartTime = 0, StartDeliveries = 0, StartProgress = null, TakesOver = string.Empty };
         Assert.Equal(Describe(begun), Describe(ConsumerCodec.ToSettings(subscription.Consumer!, subscription.DurableName)));
     }
 

@@ -1,0 +1,169 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
+using Google.Protobuf;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// A consumer's progress on its way into another log, by a restore, a move or a takeover: pending messages, counts of deliveries, delays, and letters that
+/// are owed.
+/// </summary>
+internal static class SavedProgress
+{
+    /// <summary>The progress becomes one entry of the log. A consumer with more goes on at its ack floor.</summary>
+    private const int MaxBytes = 8 * 1024 * 1024;
+
+    /// <summary>The bytes for <see cref="ConsumerSettings.StartProgress"/>; null if they are too many.</summary>
+    public static byte[]? Write(SubscriptionState consumer)
+    {
+        var record = consumer.ToRecord(withUnsaved: true);
+        record.Consumer = new ConsumerRecord
+        {
+            NewestUntil = record.Consumer.NewestUntil,
+            PassedTo = record.Consumer.PassedTo,
+            OrderBy = record.Consumer.OrderBy,
+        };
+        return record.CalculateSize() <= MaxBytes ? record.ToByteArray() : null;
+    }
+
+    /// <summary>
+    /// The record that creates a consumer with its saved progress; null if it has to go on at its ack floor. A client may have made the bytes up, so only
+    /// what fits the channel is taken.
+    /// </summary>
+    /// <param name="settings">The consumer.</param>
+    /// <param name="channel">The channel, which has all messages of the backup.</param>
+    /// <param name="now">The time in Unix nanoseconds.</param>
+    /// <exception cref="InvalidDataException">The progress is damaged.</exception>
+    public static SubscriptionRecord? Read(ConsumerSettings settings, IChannelView channel, long now)
+    {
+        if (settings is not { StartProgress: { Length: > 0 and <= MaxBytes } bytes, IsVolatile: false })
+        {
+            return null;
+        }
+
+        var last = channel.LastSequence;
+        var saved = ConsumerFile.IsOne(bytes)
+            ? Convert(ConsumerFile.Read(bytes), settings, last, sequence => !channel.IsDeleted(sequence), countsGivenUp: false, now)
+            : Parse(bytes);
+        var marks = saved.Consumer ?? new ConsumerRecord();
+
+        // Only an ordered consumer can tell held messages from delivered ones.
+        if (marks.OrderBy.Length > 0 && settings.OrderBy.Length == 0)
+        {
+            return null;
+        }
+
+        var lastSent = Math.Min(saved.LastSent, ConsumerPlan.MaxPosition);
+        var pending = FindStored(saved.Pending, channel, Math.Min(lastSent, last));
+        return new SubscriptionRecord
+        {
+            DurableName = settings.Name,
+            LastSent = lastSent,
+            ReservedTo = lastSent,
+            Deliveries = Math.Min(saved.Deliveries, ConsumerPlan.MaxPosition),
+            Revivals = settings.DeadLetters.Length > 0 ? saved.Revivals : 0,
+            Pending = { pending.Ranges.Select(static range => new Channels.Log.Range { First = range.First, Last = range.Last }) },
+            Failed = { saved.Failed.Where(failed => pending.Contains(failed.Sequence)) },
+            Activity = saved.Activity,
+            Consumer = ConsumerCodec.ToRecord(settings, Math.Min(marks.NewestUntil, last), Math.Min(marks.PassedTo, ConsumerPlan.MaxPosition)),
+        };
+    }
+
+    /// <summary>Converts the progress in a file of nats-server.</summary>
+    /// <param name="progress">The file.</param>
+    /// <param name="settings">The consumer.</param>
+    /// <param name="last">The last sequence of the stream.</param>
+    /// <param name="holds">Whether the stream has a message.</param>
+    /// <param name="countsGivenUp">
+    /// Whether the file counts the deliveries of messages that were given up. Then all that was sent and is not listed was acknowledged, so a work queue may
+    /// drop what nats-server had not yet dropped.
+    /// </param>
+    /// <param name="now">The time in Unix nanoseconds.</param>
+    public static SubscriptionRecord Convert(
+        ConsumerFile progress, ConsumerSettings settings, ulong last, Func<ulong, bool> holds, bool countsGivenUp, long now)
+    {
+        // A consumer is ahead of its stream where it waits for a sequence, or where a crash took the last messages. Their sequences will be given again.
+        var lastSent = Math.Min(progress.LastSent, Math.Max(last, Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition)));
+        var passedTo = countsGivenUp && settings.Start == ConsumerStart.Sequence ? Math.Min(settings.StartAfter, lastSent) : lastSent;
+        var record = new SubscriptionRecord
+        {
+            LastSent = lastSent,
+            Deliveries = Math.Min(progress.Deliveries, ConsumerPlan.MaxPosition),
+            Consumer = ConsumerCodec.ToRecord(settings, newestUntil: 0, passedTo),
+        };
+        var limit = settings.MaxDeliveries > 0 ? (ulong)settings.MaxDeliveries : int.MaxValue;
+        var unacknowledged = progress.Pending.Union(progress.Redeliveries.Where(counted => counted.Value + 1 >= limit).Select(static counted => counted.Key));
+        foreach (var sequence in unacknowledged.Where(sequence => sequence <= lastSent && holds(sequence)).Order())
+        {
+            record.Pending.Add(new Channels.Log.Range { First = sequence, Last = sequence });
+            var again = progress.Redeliveries.GetValueOrDefault(sequence);
+
+            // The log counts failed deliveries. A message that has had its last one must not get another.
+            var failed = new FailedMessage { Sequence = sequence, Deliveries = (uint)(again > 0 && again >= limit - 1 ? limit : again) };
+            failed.Wait = failed.Deliveries < limit ? FindWait(progress, settings, failed, now) : null;
+            if (failed is { Deliveries: > 0 } or { Wait: not null })
+            {
+                record.Failed.Add(failed);
+            }
+        }
+
+        return record;
+    }
+
+    /// <summary>Says whether replicas are to save the times of a record, which needs their format level. Changes the record, and returns it.</summary>
+    public static SubscriptionRecord MarkTimes(SubscriptionRecord record, bool isSaved)
+    {
+        // The parts may be shared with a replica's state, so they are replaced.
+        record.Activity = record.Activity is { } activity ? new ConsumerActivity(activity) { IsSaved = isSaved } : null;
+        foreach (var failed in record.Failed)
+        {
+            failed.Wait = failed.Wait is { } wait ? new RedeliveryWait(wait) { IsSaved = isSaved } : null;
+        }
+
+        return record;
+    }
+
+    /// <summary>The wait of a pending message of nats-server; null if it has run out, so that its worker gets time to come over.</summary>
+    private static RedeliveryWait? FindWait(ConsumerFile progress, ConsumerSettings settings, FailedMessage message, long now)
+    {
+        if (!progress.WaitsBegun.TryGetValue(message.Sequence, out var second))
+        {
+            return null;
+        }
+
+        // The file has whole seconds, rounded down.
+        var wait = settings.Backoff.Length > 0 ? settings.Backoff[Math.Min(message.Deliveries, settings.Backoff.Length - 1)] : settings.AckWait;
+        var dueAt = ((Math.Clamp(second, 0, uint.MaxValue * 4L) + 1) * 1000) + (wait.Ticks / TimeSpan.TicksPerMillisecond);
+        return dueAt > now / 1_000_000 ? new RedeliveryWait { DueAt = dueAt, IsSent = true } : null;
+    }
+
+    private static SubscriptionRecord Parse(byte[] bytes)
+    {
+        try
+        {
+            return SubscriptionRecord.Parser.WithDiscardUnknownFields(true).ParseFrom(bytes);
+        }
+        catch (InvalidProtocolBufferException exception)
+        {
+            throw new InvalidDataException("its progress is damaged", exception);
+        }
+    }
+
+    /// <summary>The messages in some ranges that the channel has, up to a sequence. Each is looked at once, however the ranges overlap.</summary>
+    private static RangeSet FindStored(IEnumerable<Channels.Log.Range> ranges, IChannelView channel, ulong last)
+    {
+        var (stored, next) = (new RangeSet(), 1UL);
+        foreach (var range in ranges.Where(range => range.First <= last).OrderBy(static range => range.First))
+        {
+            for (next = channel.NextHeld(Math.Max(next, range.First)); next <= Math.Min(range.Last, last); next = channel.NextHeld(next + 1))
+            {
+                stored.Add(new SequenceRange(next, next));
+            }
+        }
+
+        return stored;
+    }
+}
