@@ -66,6 +66,9 @@ public static class FormatLevels
     /// <summary>Checkpoints and backups that have the delays, backoffs and last activity of consumers.</summary>
     public const int ConsumerTimes = 5;
 
+    /// <summary>Dead letters that stay until the message that was sent again is finished.</summary>
+    public const int ResentLetters = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -48,8 +48,14 @@ public interface IMessageAdministration
     /// <summary>The key of a stream's channel; null if there is no such stream.</summary>
     Task<string?> FindChannelAsync(string stream);
 
-    /// <summary>Sends a dead letter in a channel to its consumer again or, if it is dropped, lets its key go on. Returns why that cannot be done.</summary>
-    Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped);
+    /// <summary>The sequences of a consumer's dead letters that were sent again, and stay until their messages are finished.</summary>
+    Task<IReadOnlyCollection<ulong>> FindResentLettersAsync(string stream, string consumer);
+
+    /// <summary>
+    /// Sends a dead letter in a channel to its consumer again or, if it is dropped, lets its key go on. <paramref name="mayDelete"/> says whether the letter's
+    /// stream allows deletes.
+    /// </summary>
+    Task<LetterSettlement> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped, bool mayDelete);
 }
 
 /// <summary>JetStream for the operator, who acts as a client of the account would. A server without JetStream has no such service.</summary>
@@ -64,3 +70,8 @@ public interface IStreamAdministration
     /// <summary>The streams of all clusters that share this JetStream; empty outside a super-cluster.</summary>
     IReadOnlyList<StreamHome> ListHomes();
 }
+
+/// <summary>The result of sending a dead letter again, or of dropping it.</summary>
+/// <param name="Refusal">Why that cannot be done; null if it is done.</param>
+/// <param name="IsDeletedLater">Whether the consumer deletes the letter when its message is finished. If not, the letter is no longer needed.</param>
+public sealed record LetterSettlement(string? Refusal, bool IsDeletedLater = false);

@@ -91,7 +91,7 @@ internal readonly ref struct PubMsg
     {
         var lines = string.Create(
             CultureInfo.InvariantCulture,
-            $"Nats-Schedule: @at {FindTime(now)!.Value.UtcDateTime:O}\r\nNats-Schedule-Target: {Encoding.UTF8.GetString(Channel)}\r\n");
+            $"Nats-Schedule: @at {FindTime(now)!.Value.UtcDateTime:O}\r\nNats-Schedule-Target: {HeaderBlock.Value(Encoding.UTF8.GetString(Channel))}\r\n");
         byte[] subject = [.. MessageSchedule.DelayPrefix, .. Encoding.ASCII.GetBytes(Chance.NewGuid().ToString("N"))];
         return NewRecord.Of(subject, ReplyTo, Guid, HeaderBlock.Rewrite(Headers, lines), Data).Hold();
     }

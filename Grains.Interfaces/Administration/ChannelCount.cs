@@ -81,5 +81,11 @@ public sealed record ReaderCount
     /// <summary>For how long it has had work and finished no message, counted from the first census that saw it so.</summary>
     [Id(12)] public TimeSpan Idle { get; init; }
 
+    /// <summary>Messages up to <see cref="LastSent"/> that are pending, are held for their keys, or wait for their dead letters.</summary>
+    [Id(13)] public ulong Unfinished { get; init; }
+
+    /// <summary>Older servers leave <see cref="Unfinished"/> out, and count all of it as pending.</summary>
+    public bool HasWork => Lag + Pending + Unfinished > 0;
+
     public bool IsStalled => Idle >= StallTime;
 }

@@ -182,7 +182,11 @@ public enum ConsumerIntent
 /// <summary>Result of a change of a consumer.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerChange")]
 public sealed record ConsumerChange(
-    [property: Id(0)] ConsumerOutcome Outcome, [property: Id(1)] ConsumerStats? Consumer = null, [property: Id(2)] string Reason = "");
+    [property: Id(0)] ConsumerOutcome Outcome, [property: Id(1)] ConsumerStats? Consumer = null, [property: Id(2)] string Reason = "")
+{
+    /// <summary>For a dead letter that was sent again: the consumer deletes it when its message is finished, so the caller must not.</summary>
+    [Id(3)] public bool DeletesLetter { get; init; }
+}
 
 /// <summary>Whether a consumer was created or changed.</summary>
 public enum ConsumerOutcome
@@ -292,7 +296,11 @@ public sealed record BlockedKey(
 
 /// <summary>The given-up messages whose dead letters are not stored yet, and why their stream refuses them; null if it does not.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.DeadLetterFigures")]
-public sealed record DeadLetterStats([property: Id(0)] int UnstoredCount, [property: Id(1)] string? Refusal);
+public sealed record DeadLetterStats([property: Id(0)] int UnstoredCount, [property: Id(1)] string? Refusal)
+{
+    /// <summary>The sequences of the letters that were sent again, and stay until their messages are finished; null for none.</summary>
+    [Id(2)] public ulong[]? ResentLetters { get; init; }
+}
 
 /// <summary>A place in a consumer's deliveries: the number of a delivery, and the sequence of a message.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerPlace")]

@@ -85,10 +85,11 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>
     /// Delivers one of a consumer's dead letters to it again, and to no other: the original if the stream still has it, else a copy. If the letter
-    /// <paramref name="isDropped"/>, only lets its key go on. When that is done, the letter is no longer needed.
+    /// <paramref name="isDropped"/>, only lets its key go on. Afterwards the caller deletes the letter, unless it has asked the
+    /// consumer to do so by <paramref name="deletesLetter"/>, and the answer confirms that.
     /// </summary>
     [Alias("SettleLetter")]
-    Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped);
+    Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped, bool deletesLetter = false);
 
     /// <summary>Takes the pin away from a consumer's pinned client; false if there is no such consumer.</summary>
     [Alias("Unpin")]

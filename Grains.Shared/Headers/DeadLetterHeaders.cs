@@ -22,10 +22,19 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
     /// <summary>These come from clients, and so have names that encryption at rest hides.</summary>
     private const string ClientPrefix = "Bayou-Dead-Letter-";
 
+    private static ReadOnlySpan<byte> ReservedEnd => [0xFF, (byte)'\r', (byte)'\n'];
+
     public string Reason => IsTerminated ? "terminated" : "max_deliver";
 
     /// <summary>The lines by which the letters of a consumer are searched for.</summary>
-    public static string LinesOf(string stream, string consumer) => $"{Prefix}Stream: {stream}\r\n{Prefix}Consumer: {consumer}\r\n";
+    public static string LinesOf(string stream, string consumer) =>
+        HeaderBlock.Line($"{Prefix}Stream", stream) + HeaderBlock.Line($"{Prefix}Consumer", consumer);
+
+    /// <summary>An id that neither a header nor a client of NATS Streaming can spell. Otherwise a publisher could have a copy taken for a repetition.</summary>
+    public static byte[] Reserve(string id) => [.. Encoding.UTF8.GetBytes(id), .. ReservedEnd];
+
+    /// <summary>Whether a message id is that of a letter, or of a copy that is sent again.</summary>
+    public static bool IsReserved(ReadOnlySpan<byte> id) => id.EndsWith(ReservedEnd);
 
     /// <summary>Reads the headers of a message; null if it is no dead letter.</summary>
     public static DeadLetterHeaders? Read(ReadOnlySpan<byte> headers) =>
@@ -38,9 +47,17 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
                 HeaderBlock.FindText(headers, "Bayou-Dead-Letter-Detail"u8))
             : null;
 
-    /// <summary>The headers of a letter as they go back to its stream, under a message id.</summary>
-    public static byte[] Remove(ReadOnlySpan<byte> headers, string id) =>
-        HeaderBlock.Rewrite(headers, $"Nats-Msg-Id: {id}\r\n{Prefix}Resent: 1\r\n", "Nats-", ClientPrefix);
+    /// <summary>The headers of a letter as they go back to its stream. Workers know a repeat by its publisher's id, so the given one is a fallback.</summary>
+    public static byte[] Remove(ReadOnlySpan<byte> headers, string id)
+    {
+        var own = HeaderBlock.Find(headers, "Bayou-Dead-Letter-Msg-Id"u8);
+        byte[] added =
+        [
+            .. HeaderBlock.Line("Nats-Msg-Id"u8, own.IsEmpty ? Encoding.UTF8.GetBytes(id) : own),
+            .. HeaderBlock.Line("Nats-Dead-Letter-Resent"u8, "1"u8),
+        ];
+        return HeaderBlock.Rewrite(headers, added.AsSpan(), "Nats-", ClientPrefix);
+    }
 
     /// <summary>
     /// Whether a message is a dead letter that was sent again for one consumer alone, whose name is then in its reply field.
@@ -49,7 +66,7 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
         !message.ReplyTo.IsEmpty && !HeaderBlock.Find(message.Headers, "Nats-Dead-Letter-Resent"u8).IsEmpty;
 
     /// <summary>The headers of the letter. Those that the original's stream has acted on are left out, or the next stream would act on them too.</summary>
-    /// <remarks>Any user who may make a consumer can choose where its letters go, so the original's sender is not vouched for.</remarks>
+    /// <remarks>The owner of a consumer chooses where its letters go, so the original's sender is not vouched for.</remarks>
     public byte[] AddTo(ReadOnlySpan<byte> original, string id)
     {
         var lines = string.Create(

@@ -27,8 +27,26 @@ public static class HeaderBlock
             ? [.. Version, .. rest, .. LineEnd]
             : [];
 
-    /// <summary>The line of a header, with its line end; empty for an empty value.</summary>
-    public static byte[] Line(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) => value.IsEmpty ? [] : [.. name, .. ": "u8, .. value, .. LineEnd];
+    /// <summary>The line of a header, with its line end; empty for an empty value. Each CR and LF in the value becomes a space.</summary>
+    public static byte[] Line(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        if (value.IsEmpty)
+        {
+            return [];
+        }
+
+        byte[] line = [.. name, .. ": "u8, .. value, .. LineEnd];
+        var text = line.AsSpan(..^LineEnd.Length);
+        text.Replace((byte)'\r', (byte)' ');
+        text.Replace((byte)'\n', (byte)' ');
+        return line;
+    }
+
+    /// <summary>The same for a text.</summary>
+    public static string Line(string name, string value) => value.Length == 0 ? "" : $"{name}: {Value(value)}\r\n";
+
+    /// <summary>A text that cannot end its line. Every name, subject or reason that a user has chosen passes through this, or through <c>Line</c>.</summary>
+    public static string Value(string text) => text.Replace('\r', ' ').Replace('\n', ' ');
 
     /// <summary>The first value of a header that is not empty, or an empty span. Names are case-sensitive, as in nats-server.</summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)

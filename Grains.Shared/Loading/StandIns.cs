@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Grains.Shared.Loading;
@@ -26,7 +27,7 @@ public sealed class StandIns
                 if (gone.Current.Sequence > last)
                 {
                     (last, AreUsed) = (gone.Current.Sequence, true);
-                    byte[] headers = gone.Current.Id is [] ? [] : [.. "NATS/1.0\r\nNats-Msg-Id: "u8, .. gone.Current.Id, .. "\r\n\r\n"u8];
+                    byte[] headers = gone.Current.Id is [] ? [] : HeaderBlock.Rewrite([], HeaderBlock.Line("Nats-Msg-Id"u8, gone.Current.Id));
                     yield return new StoredMessage(last, gone.Current.Timestamp, Subject, headers, []);
                 }
             }

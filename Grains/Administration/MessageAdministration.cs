@@ -44,12 +44,18 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
     public async Task<string?> FindChannelAsync(string stream) =>
         (await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(stream)))?.Channel;
 
-    public async Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped)
+    public async Task<IReadOnlyCollection<ulong>> FindResentLettersAsync(string stream, string consumer) =>
+        await FindChannelAsync(stream) is { } channel
+        && await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).InspectConsumersAsync(consumer)) is [{ DeadLetters.ResentLetters: { } letters }]
+            ? letters
+            : [];
+
+    public async Task<LetterSettlement> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped, bool mayDelete)
     {
         if (await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).ReadAsync(new MessageQuery(sequence))) is not { Sequence: > 0 } letter
             || await FindChannelAsync(stream) is not { } origin)
         {
-            return "it or its stream is gone";
+            return new("it or its stream is gone");
         }
 
         // The letter is deleted afterwards, so both streams must be complete: a restore that fails would take the message with it.
@@ -57,15 +63,17 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
         {
             if (host.Registry.PlacementOf(new ChannelName(affected))?.Stream is { } settings && !settings.Allows(StreamUse.Change))
             {
-                return $"stream {settings.Name} is {settings.Phase.Describe()}";
+                return new($"stream {settings.Name} is {settings.Phase.Describe()}");
             }
         }
 
-        return await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(origin), grain => grain.SettleLetterAsync(consumer, letter, isDropped)) switch
+        var change = await LeaderCalls.AtMostOnceAsync(
+            time, () => grains.GetStream(origin), grain => grain.SettleLetterAsync(consumer, letter, isDropped, mayDelete));
+        return change switch
         {
-            { Outcome: ConsumerOutcome.Done } => null,
-            { Outcome: ConsumerOutcome.Unavailable } refused => refused.Reason,
-            _ => "its consumer is gone",
+            { Outcome: ConsumerOutcome.Done } => new(Refusal: null, change.DeletesLetter),
+            { Outcome: ConsumerOutcome.Unavailable } => new(change.Reason),
+            _ => new("its consumer is gone"),
         };
     }
 

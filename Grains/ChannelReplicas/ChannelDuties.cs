@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Streams;
@@ -37,9 +38,10 @@ internal static class ChannelDuties
         state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state)
         || state.Waits?.Values.Any(static wait => !wait.IsSaved) == true;
 
-    /// <summary>A message that uses up its last ack wait is announced, and a dead letter is stored, whether or not a client pulls.</summary>
+    /// <summary>A message that uses up its last ack wait is announced, and a dead letter is stored or deleted, whether or not a client pulls.</summary>
     private static bool MayGiveUp(SubscriptionState state) =>
-        state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 };
+        state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 }
+        || state.Resent.Any(static letter => letter.Stage == ResentStage.Finished);
 
     /// <summary>Whether messages may expire by time, or a lost leader may have left messages that are over a limit or acknowledged.</summary>
     private static bool MayRemove(ChannelStateMachine machine, StreamSettings? stream, ChannelLimits limits, Retention retention) =>

@@ -188,7 +188,8 @@ public sealed class ChannelStateMachine
     /// </summary>
     internal bool Refuses(ChannelCommand command) => IsEnded || (Hold != 0 && command.CommandCase is ChannelCommand.CommandOneofCase.Progress
         or ChannelCommand.CommandOneofCase.CreateSubscription or ChannelCommand.CommandOneofCase.RemoveSubscription
-        or ChannelCommand.CommandOneofCase.ChangeConsumer or ChannelCommand.CommandOneofCase.ResetConsumer or ChannelCommand.CommandOneofCase.ReviveMessage);
+        or ChannelCommand.CommandOneofCase.ChangeConsumer or ChannelCommand.CommandOneofCase.ResetConsumer or ChannelCommand.CommandOneofCase.ReviveMessage
+        or ChannelCommand.CommandOneofCase.NoteResent);
 
     /// <summary>Applies a command other than a batch. False if the channel <see cref="Refuses"/> it.</summary>
     internal bool Apply(ChannelCommand command)
@@ -244,6 +245,9 @@ public sealed class ChannelStateMachine
                 break;
             case ChannelCommand.CommandOneofCase.ReviveMessage:
                 _consumers.Find(command.ReviveMessage.Subscription)?.Revive(command.ReviveMessage.Sequence, FirstSequence);
+                break;
+            case ChannelCommand.CommandOneofCase.NoteResent:
+                _consumers.Find(command.NoteResent.Subscription)?.Note(command.NoteResent.Letter);
                 break;
             case ChannelCommand.CommandOneofCase.StartAt when LastSequence == 0:
                 (FirstSequence, LastSequence) = (command.StartAt.FirstSequence, command.StartAt.FirstSequence - 1);

@@ -19,6 +19,9 @@ public sealed class SubscriptionState
     private readonly Dictionary<ulong, uint> _failed = [];
     private Dictionary<ulong, RedeliveryWait>? _waits;
 
+    /// <summary>By the sequences of the messages, since all replicas must save the same bytes. Null until there is one.</summary>
+    private SortedDictionary<ulong, ResentLetter>? _resent;
+
     public required ulong Number { get; init; }
 
     public required string DurableName { get; init; }
@@ -58,6 +61,9 @@ public sealed class SubscriptionState
 
     /// <summary>Whether a checkpoint has times of this consumer, and so needs their format level.</summary>
     internal bool HasSavedTimes => Activity is { IsSaved: true } || _waits?.Values.Any(static wait => wait.IsSaved) == true;
+
+    /// <summary>The dead letters that were sent again, and are not deleted yet.</summary>
+    internal IEnumerable<ResentLetter> Resent => _resent is null ? [] : _resent.Values;
 
     public IReadOnlyList<MemberState> Members => _members;
 
@@ -102,6 +108,11 @@ public sealed class SubscriptionState
             state._members.Add(MemberState.From(member));
         }
 
+        foreach (var letter in record.Resent)
+        {
+            state.Note(letter);
+        }
+
         return state;
     }
 
@@ -139,6 +150,15 @@ public sealed class SubscriptionState
             record.Members.Add(member.ToRecord());
         }
 
+        record.Resent.AddRange(Resent);
+        return record;
+    }
+
+    /// <summary>The record for another cluster. The letters that were sent again are in this one, and the other may be of an older release.</summary>
+    internal SubscriptionRecord ToMovedRecord()
+    {
+        var record = ToRecord(withUnsaved: true);
+        record.Resent.Clear();
         return record;
     }
 
@@ -162,6 +182,18 @@ public sealed class SubscriptionState
         _failed.Remove(sequence);
         _waits?.Remove(sequence);
         Revivals++;
+    }
+
+    internal void Note(ResentLetter letter)
+    {
+        if (letter.Stage == ResentStage.Forgotten)
+        {
+            _resent?.Remove(letter.Sequence);
+        }
+        else
+        {
+            (_resent ??= [])[letter.Sequence] = letter;
+        }
     }
 
     internal void Add(MemberState member)

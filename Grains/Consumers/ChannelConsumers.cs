@@ -107,6 +107,11 @@ internal sealed partial class ChannelConsumers(
 
             if (!isSame)
             {
+                if (await existing.FindStrandedKeysAsync(settings) is { } reason)
+                {
+                    return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: reason);
+                }
+
                 existing = await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
             }
 
@@ -202,7 +207,7 @@ internal sealed partial class ChannelConsumers(
     }
 
     /// <inheritdoc cref="IStreamGrain.SettleLetterAsync"/>
-    public async Task<ConsumerChange> SettleLetterAsync(string name, StoredMessage letter, bool isDropped)
+    public async Task<ConsumerChange> SettleLetterAsync(string name, StoredMessage letter, bool isDropped, bool deletesLetter = false)
     {
         if (await FindAsync(name) is not { Settings.DeadLetters.Length: > 0 } delivery
             || DeadLetterHeaders.Read(channel.Encryption.OpenHeaders(letter.Headers)) is not { } origin)
@@ -212,20 +217,19 @@ internal sealed partial class ChannelConsumers(
 
         try
         {
-            if (await (isDropped ? delivery.UnparkAsync(origin.Sequence, origin.Timestamp) : delivery.ReviveAsync(origin.Sequence, origin.Timestamp)))
+            if (!isDropped)
             {
-                return new ConsumerChange(ConsumerOutcome.Done);
+                return await delivery.ResendAsync(letter, origin, deletesLetter);
             }
+
+            await delivery.UnparkAsync(origin.Sequence, origin.Timestamp);
+            return new ConsumerChange(ConsumerOutcome.Done);
         }
         catch
         {
             Reopen(name, delivery);
             throw;
         }
-
-        return await letters.ResendAsync(delivery.Settings, letter) is { } refusal
-            ? new ConsumerChange(ConsumerOutcome.Unavailable, Reason: refusal)
-            : new ConsumerChange(ConsumerOutcome.Done);
     }
 
     /// <summary>Moves the consumers that a purge affects to the first remaining message, so that their lag is right before their next pull.</summary>
@@ -585,7 +589,8 @@ internal sealed partial class ChannelConsumers(
             Advised = port.Advise,
             SavesTimes = SavesTimes,
             RaiseLevel = () => raiseLevel(FormatLevels.ConsumerTimes),
-            StoreLetters = letters.StoreAsync,
+            Letters = letters,
+            LetterNotDeleted = (exception, letter) => LogLetterNotDeleted(exception, letter.Letter, letter.Stream, settings.Name, channel.Name.Described),
             LetterRefused = (consumer, sequence, reason) =>
             {
                 LogLetterRefused(consumer.DeadLetters, sequence, consumer.Name, channel.Name.Described, reason);
@@ -688,6 +693,9 @@ internal sealed partial class ChannelConsumers(
     [LoggerMessage(2016, LogLevel.Warning,
         "Stream {Target} refused message {Sequence} as a dead letter of consumer {Consumer}, {Channel}; retrying: {Reason}")]
     private partial void LogLetterRefused(string target, ulong sequence, string consumer, string channel, string reason);
+
+    [LoggerMessage(2017, LogLevel.Warning, "Deleting dead letter {Sequence} in stream {Target} failed for consumer {Consumer}, {Channel}; retrying")]
+    private partial void LogLetterNotDeleted(Exception exception, ulong sequence, string target, string consumer, string channel);
 
     [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of {Channel} failed")]
     private partial void LogNotResumed(Exception exception, string channel);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -24,7 +25,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     /// <summary>Copies travel in batches of about this size, as publishes do.</summary>
     private const int TargetBytes = 64 * 1024;
 
-    /// <summary>Stores letters, each on its own account: one that is refused holds up no other. A message that is gone counts as stored.</summary>
+    /// <summary>Stores letters, each on its own account: one that is refused holds up no other. A message that is gone gets none.</summary>
     public async Task<LetterOutcome> StoreAsync(ConsumerSettings consumer, IReadOnlyList<DeadLetter> letters)
     {
         var outcome = new LetterOutcome();
@@ -33,7 +34,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
             return outcome;
         }
 
-        var target = findStream(ChannelKey.Parse(consumer.Stream).Beside(consumer.DeadLetters).ToString());
+        var target = FindBeside(consumer, consumer.DeadLetters);
         if (FindObstacle(target) is { } obstacle)
         {
             outcome.Refuse(letters[0].Sequence, obstacle);
@@ -66,7 +67,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
                 {
                     if (channel.IsDeleted(letter.Sequence) || !reader.TryRead(letter.Sequence, out var original))
                     {
-                        outcome.Stored.Add(letter.Sequence);
+                        outcome.Gone.Add(letter.Sequence);
                     }
                     else if (Add(builder, target!, consumer, letter, original, $"{origin}.{letter.Sequence}") is { } refusal)
                     {
@@ -87,50 +88,96 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         return outcome;
     }
 
-    /// <summary>Stores a letter whose original is gone at the end of the channel, for its consumer alone. Returns why that failed.</summary>
-    public async Task<string?> ResendAsync(ConsumerSettings consumer, StoredMessage letter)
+    /// <summary>Stores a letter whose original is gone at the end of the channel, for its consumer alone. Returns its sequence, or why that failed.</summary>
+    /// <param name="consumer">The consumer.</param>
+    /// <param name="letter">The letter.</param>
+    /// <param name="isUnfinished">Whether the channel has a message that the consumer has yet to finish.</param>
+    public async Task<(ulong Sequence, string? Refusal)> ResendAsync(ConsumerSettings consumer, StoredMessage letter, Func<ulong, bool> isUnfinished)
+    {
+        var subject = letter.EncodeSubject();
+        if (await FindObstacleToCopyAsync(consumer, subject) is { } obstacle)
+        {
+            return (0, obstacle);
+        }
+
+        // In a work queue no other consumer has the subject, and one that gets it later has to take the message.
+        var stream = channel.Stream!;
+        var receiver = stream.Retention == StreamRetention.WorkQueue ? [] : Encoding.UTF8.GetBytes(consumer.Name);
+        var id = string.Create(CultureInfo.InvariantCulture, $"{consumer.DeadLetters}.{letter.Sequence}.{letter.Timestamp}");
+        var headers = DeadLetterHeaders.Remove(channel.Encryption.OpenHeaders(letter.Headers), id);
+        for (var tried = id; ;)
+        {
+            var builder = new RecordBatchBuilder(channel.Encryption);
+            builder.Add(NewRecord.Of(subject, receiver, DeadLetterHeaders.Reserve(tried), headers, letter.Payload, letter.IsEncrypted));
+
+            // A stream with limits retention is often full for good. There it does no harm to push out what the consumer has finished.
+            if (WouldPushOut(stream, builder.Length) && (stream.Retention != StreamRetention.Limits || isUnfinished(channel.FirstSequence)))
+            {
+                return (0, "its stream is full, and a copy would push out a message that is not finished");
+            }
+
+            var result = await port.PublishAsync(channel.Name, new BatchBytes(builder.Build(0, 0).ToArray()));
+            if (result.Verdicts is not [{ Reason: PublishRefusal.Duplicate, Sequence: var earlier }])
+            {
+                var outcome = new LetterOutcome();
+                outcome.Take([letter.Sequence], result);
+                return outcome.Refused == 0 ? (result.FirstSequence, null) : (0, outcome.Refusal ?? "the stream's leader has changed");
+            }
+
+            if (isUnfinished(earlier))
+            {
+                return (earlier, null);
+            }
+
+            // A limit may have dropped the earlier copy, so another one is needed.
+            tried = string.Create(CultureInfo.InvariantCulture, $"{id}.{earlier}");
+        }
+    }
+
+    /// <summary>Deletes a letter that was sent again; false if its stream cannot be changed now. A letter that is gone or sealed in needs no more.</summary>
+    public async Task<bool> TryDeleteAsync(ConsumerSettings consumer, ResentLetter letter)
+    {
+        if (FindBeside(consumer, letter.Stream) is not { IsSealed: false } stream)
+        {
+            return true;
+        }
+
+        if (!stream.Allows(StreamUse.Store))
+        {
+            return false;
+        }
+
+        await port.DeleteAsync(new ChannelName(stream.Channel), letter.Letter, letter.Timestamp);
+        return true;
+    }
+
+    private static string? FindObstacle(StreamSettings? target) =>
+        target?.Allows(StreamUse.Store) == false ? $"it is {target.Phase.Describe()}" : LetterStreams.FindObstacle(target);
+
+    private StreamSettings? FindBeside(ConsumerSettings consumer, string name) => findStream(ChannelKey.Parse(consumer.Stream).Beside(name).ToString());
+
+    private async Task<string?> FindObstacleToCopyAsync(ConsumerSettings consumer, byte[] subject)
     {
         if (channel.Stream?.Allows(StreamUse.Store) == false)
         {
             return $"its stream is {channel.Stream.Phase.Describe()}";
         }
 
-        var subject = letter.EncodeSubject();
         if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
             || (stream.Retention == StreamRetention.Limits && await HasNewerAsync(subject)))
         {
             return "its original is gone, and a copy could displace or contradict newer messages of this stream";
         }
 
-        if (SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false)
-        {
-            return "its original is gone, and the consumer's filter no longer matches its subject";
-        }
-
-        // In a work queue no other consumer has the subject, and one that gets it later has to take the message.
-        var receiver = stream.Retention == StreamRetention.WorkQueue ? [] : Encoding.UTF8.GetBytes(consumer.Name);
-        var id = string.Create(CultureInfo.InvariantCulture, $"{consumer.DeadLetters}.{letter.Sequence}.{letter.Timestamp}");
-        var headers = DeadLetterHeaders.Remove(channel.Encryption.OpenHeaders(letter.Headers), id);
-        var builder = new RecordBatchBuilder(channel.Encryption);
-        builder.Add(NewRecord.Of(subject, receiver, Reserve(id), headers, letter.Payload, letter.IsEncrypted));
-        var outcome = new LetterOutcome();
-        outcome.Take([letter.Sequence], await port.PublishAsync(channel.Name, new BatchBytes(builder.Build(0, 0).ToArray())));
-        return outcome.Refused == 0 ? null : outcome.Refusal ?? "the stream's leader has changed";
+        return SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false
+            ? "its original is gone, and the consumer's filter no longer matches its subject"
+            : null;
     }
 
-    /// <summary>An id that neither a header nor a client of NATS Streaming can spell. Otherwise a publisher could have a copy taken for a repetition.</summary>
-    private static byte[] Reserve(string id) => [.. Encoding.UTF8.GetBytes(id), 0xFF, .. "\r\n"u8];
-
-    private static string? FindObstacle(StreamSettings? target) => target switch
-    {
-        null => "there is no such stream",
-        _ when !target.Allows(StreamUse.Store) => $"it is {target.Phase.Describe()}",
-        { Mirror: not null } => "it is a mirror",
-        { IsCounter: true } => "it holds counters",
-        { Retention: StreamRetention.Interest } => "it has interest retention, and would drop what no consumer wants",
-        { DuplicateWindow.Ticks: <= 0 } => "it has no duplicate window",
-        _ => null,
-    };
+    /// <summary>Whether the stream would drop its oldest message for a new one of about this size.</summary>
+    private bool WouldPushOut(StreamSettings stream, int bytes) => !stream.DiscardsNew && channel.MessageCount > 0
+        && ((stream.MaxMessages > 0 && (long)channel.MessageCount >= stream.MaxMessages)
+            || (stream.MaxBytes > 0 && (long)channel.StoredBytes + bytes > stream.MaxBytes));
 
     /// <summary>Whether the last message of a subject is any other than a letter that was sent again.</summary>
     private async Task<bool> HasNewerAsync(byte[] subject)
@@ -152,7 +199,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         }
 
         var fault = NewRecord.Check(
-            channel.Subjects.Of(original), replyTo: [], Reserve(id), headers, original.Payload, original.IsEncrypted, out var copy);
+            channel.Subjects.Of(original), replyTo: [], DeadLetterHeaders.Reserve(id), headers, original.Payload, original.IsEncrypted, out var copy);
         if (fault != RecordFault.None)
         {
             return fault.Describe();
@@ -176,7 +223,13 @@ internal sealed class LetterOutcome
     /// <summary>The messages whose letters are durable.</summary>
     public List<ulong> Stored { get; } = [];
 
-    /// <summary>A message whose letter is not; 0 for none.</summary>
+    /// <summary>The messages that were removed, and get no letter.</summary>
+    public List<ulong> Gone { get; } = [];
+
+    /// <summary>The messages for whose letters the stream is too full.</summary>
+    public List<ulong> LackRoom { get; } = [];
+
+    /// <summary>A message whose letter is refused; 0 for none.</summary>
     public ulong Refused { get; private set; }
 
     /// <summary>Why that is; null if only a leader has changed.</summary>
@@ -198,6 +251,10 @@ internal sealed class LetterOutcome
         {
             refused.Add(sequences[verdict.Place]);
             Refuse(sequences[verdict.Place], Describe(verdict));
+            if (verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject)
+            {
+                LackRoom.Add(sequences[verdict.Place]);
+            }
         }
 
         Stored.AddRange(sequences.Except(refused));

@@ -26,8 +26,11 @@ internal sealed partial class ConsumerDelivery
     private bool _isStoring;
     private string? _refusal;
 
-    /// <summary>Stores dead letters in the consumer's stream for them.</summary>
-    public Func<ConsumerSettings, IReadOnlyList<DeadLetter>, Task<LetterOutcome>>? StoreLetters { get; init; }
+    /// <summary>Reaches the consumer's stream for dead letters.</summary>
+    public ConsumerDeadLetters? Letters { get; init; }
+
+    /// <summary>Called in the delivery's turns when deleting a letter fails for another reason than a change of leader.</summary>
+    public Action<Exception, ResentLetter> LetterNotDeleted { get; init; } = static (_, _) => { };
 
     /// <summary>Called in the delivery's turns with a message whose dead letter is refused, whenever the reason changes.</summary>
     public Action<ConsumerSettings, ulong, string> LetterRefused { get; init; } = static (_, _, _) => { };
@@ -36,16 +39,11 @@ internal sealed partial class ConsumerDelivery
 
     private IEnumerable<ulong> Unstored => _plan.Failed.GivenUp.Where(sequence => !(Settings.KeyWaits && _plan.Failed.IsParked(sequence)));
 
-    /// <summary>
-    /// Delivers the original of a dead letter again, with a new count of deliveries. False if it is gone, or about to go. One call at a time; after a failure
-    /// the delivery must be stopped.
-    /// </summary>
-    public Task<bool> ReviveAsync(ulong sequence, long timestamp) => Executor.RunAsync(() =>
-    {
-        var revival = ReviveAfterAsync(_letterWork, sequence, timestamp);
-        _letterWork = revival;
-        return revival;
-    });
+    /// <summary>Why new settings must be refused: keys wait for letters that a change of their stream would put out of reach. Null if none do.</summary>
+    public Task<string?> FindStrandedKeysAsync(ConsumerSettings changed) => Executor.RunAsync(() => Task.FromResult(
+        changed.KeyWaits && changed.DeadLetters != Settings.DeadLetters && _plan.Failed.GivenUp.Any(IsWaitedFor)
+            ? $"keys wait for dead letters in the stream {Settings.DeadLetters}; send those again or drop them before another stream is named"
+            : null));
 
     /// <summary>Ends the original of a dead letter if it is parked, so that its key goes on. Completes when that is in the log.</summary>
     public Task<bool> UnparkAsync(ulong sequence, long timestamp) => Executor.RunAsync(async () =>
@@ -68,10 +66,11 @@ internal sealed partial class ConsumerDelivery
         return true;
     });
 
-    private async Task<bool> ReviveAfterAsync(Task previous, ulong sequence, long timestamp)
+    private bool IsWaitedFor(ulong sequence) => _plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence);
+
+    /// <summary>Delivers the original of a dead letter again, with a new count of deliveries. False if it is gone, or about to go.</summary>
+    private async Task<bool> ReviveAsync(ulong sequence, long timestamp)
     {
-        await Task.WhenAny(previous);
-        RequireRunning();
         if (!await Progress!.ReportAsync())
         {
             throw ProposalQueue.NotLeader(leader: null);
@@ -144,6 +143,7 @@ internal sealed partial class ConsumerDelivery
 
     private void StoreIfDue()
     {
+        DeleteLettersIfDue();
         if (_hasNewLetters && HasDeadLetters && !_isStoring && !_isHeld && IsSureToLead())
         {
             _ = StoreAllAsync();
@@ -191,14 +191,20 @@ internal sealed partial class ConsumerDelivery
         // A parked message is due if keys no longer wait. Its letter is stored.
         var failed = plan.Failed;
         var parked = due.FindAll(failed.IsParked);
-        var outcome = await StoreLetters!(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
+        var outcome = await Letters!.StoreAsync(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
             new DeadLetter(sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence)))]);
         if (IsStopped || plan != _plan)
         {
             return false;
         }
 
-        foreach (var sequence in parked.Concat(outcome.Stored).Where(failed.IsGivenUp))
+        // A message that is given up again loses its earlier letter once it has a new one, or if the new one needs the room.
+        foreach (var sequence in outcome.Stored.Concat(outcome.LackRoom))
+        {
+            FinishResent(sequence);
+        }
+
+        foreach (var sequence in parked.Concat(outcome.Stored).Concat(outcome.Gone).Where(failed.IsGivenUp))
         {
             _reasons?.Remove(sequence);
             if (Settings.KeyWaits && !Channel.IsDeleted(sequence))
@@ -221,5 +227,6 @@ internal sealed partial class ConsumerDelivery
         return outcome.Refused == 0;
     }
 
-    private DeadLetterStats? InspectLetters() => HasDeadLetters ? new DeadLetterStats(Unstored.Count(), _refusal) : null;
+    private DeadLetterStats? InspectLetters() =>
+        HasDeadLetters ? new DeadLetterStats(Unstored.Count(), _refusal) { ResentLetters = InspectResent() } : null;
 }

@@ -217,6 +217,7 @@ internal sealed partial class ConsumerDelivery
             return null;
         }
 
+        HoldInherited(order);
         var (now, time) = (Now, UnixNow);
         var blocked = order.ListStarted().Where(key => key.HeldCount > 0 || _plan.Failed.CountOf(key.Sequence) > 0).ToList();
         return new OrderStats(blocked.Count, order.WaitingCount, order.IsFull, [.. blocked
@@ -224,6 +225,31 @@ internal sealed partial class ConsumerDelivery
             .Select(key => new BlockedKey(
                 ShowKey(key.Sequence), key.Sequence, time - ((now - key.Since) * TimeSpan.NanosecondsPerTick), key.HeldCount,
                 _plan.Failed.DeliveriesOf(key.Sequence), _plan.Failed.IsGivenUp(key.Sequence)))]);
+    }
+
+    /// <summary>
+    /// Puts inherited messages behind their busy keys, so that the keys show them. A turn does that only while a client asks for messages. Each call begins
+    /// with the oldest, or a held message could overtake an inherited one of its key.
+    /// </summary>
+    private void HoldInherited(KeyOrder order)
+    {
+        const int MaxRead = 4096;
+        try
+        {
+            var sequence = 0UL;
+            for (var read = 0; read < MaxRead && !order.IsFull && order.TryFindInherited(sequence + 1, out sequence); read++)
+            {
+                if (_keys!.FindHash(sequence) is { } key && order.IsBusy(key))
+                {
+                    order.Hold(sequence, key);
+                    order.Claim(sequence);
+                }
+            }
+        }
+        catch (UnreadableException)
+        {
+            // The segment is being repaired. The total still counts the remaining messages.
+        }
     }
 
     private string ShowKey(ulong sequence)

@@ -100,6 +100,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _group = new PriorityGroup(group => new ConsumerPin(createPinId(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
         _receivers = new ConsumerReceivers(settings, open, Pump, onFailed, _group);
         _listening = Listen(start.Matches);
+        ResumeResent(start.State);
         _lastUse = Now;
         _pace = PaceOf(settings);
         if (start.State is not null)
@@ -253,6 +254,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
                 AdoptInherited(order, ack.Sequence);
             }
 
+            NoteAckForLetter(ack);
             if (ack.Meaning == AckMeaning.Ended && HasDeadLetters)
             {
                 Terminate(ack);

@@ -20,6 +20,9 @@ internal sealed record SubscriptionSnapshot(
     /// <inheritdoc cref="SubscriptionState.Activity"/>
     public ConsumerActivity? Activity { get; init; }
 
+    /// <inheritdoc cref="SubscriptionState.Resent"/>
+    public IReadOnlyList<ResentLetter> Resent { get; init; } = [];
+
     public bool IsQueueGroup => QueueGroup.Length > 0;
 
     /// <summary>How many messages beyond <see cref="LastSent"/> the members can hold unacknowledged: all members together, or the single active one.</summary>
@@ -62,5 +65,6 @@ internal sealed record SubscriptionSnapshot(
             Deliveries = state.Deliveries,
             Waits = state.Waits is { } waits ? new Dictionary<ulong, RedeliveryWait>(waits) : ReadOnlyDictionary<ulong, RedeliveryWait>.Empty,
             Activity = state.Activity,
+            Resent = [.. state.Resent],
         };
 }

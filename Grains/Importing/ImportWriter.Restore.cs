@@ -90,6 +90,10 @@ public sealed partial class ImportWriter
         {
             // The level may have been raised after the backup wrote its head.
             Raise(machine.Consumers.Any(static consumer => consumer.HasSavedTimes) ? FormatLevels.ConsumerTimes : FormatLevels.Streams);
+            if (machine.Consumers.Any(static consumer => consumer.Resent.Any()))
+            {
+                Raise(FormatLevels.ResentLetters);
+            }
         }
 
         if (machine.CountMessages(log.LastSequence + 1, machine.LastSequence) == 0)

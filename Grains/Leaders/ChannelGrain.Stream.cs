@@ -160,8 +160,13 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
         AskStreamAsync(async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
 
-    public Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped) =>
-        AskStreamAsync(async channel => (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.SettleLetterAsync(consumer, letter, isDropped));
+    public Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped, bool deletesLetter = false) =>
+        AskStreamAsync(async channel =>
+        {
+            // During an upgrade the letter is sent anyway, and the caller deletes it at once.
+            var deletesLater = deletesLetter && !isDropped && await host.RequireLevelAsync(FormatLevels.ResentLetters) is null;
+            return (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.SettleLetterAsync(consumer, letter, isDropped, deletesLater);
+        });
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 

@@ -1,5 +1,7 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Leaders;
@@ -64,7 +66,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     private static IEnumerable<Backlog> BacklogsIn(ChannelCount[] channels) =>
         from channel in channels
         from reader in channel.Readers
-        where reader.Lag + reader.Pending > 0
+        where reader.HasWork
         let key = ChannelKey.Parse(StreamChannels.IsStream(channel.Channel) ? StreamChannels.StreamOf(channel.Channel) : channel.Channel)
         let owner = reader.QueueGroup.Length > 0 ? reader.QueueGroup : ChannelKey.Parse(reader.Client).Name
         let name = reader.IsConsumer ? reader.Name : reader.Name.Length > 0 ? $"{owner}/{reader.Name}" : $"{owner}#{reader.Number}"
@@ -82,7 +84,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             {
                 for (var i = 0; i < count.Readers.Length; i++)
                 {
-                    if (count.Readers[i] is var reader && reader.Lag + reader.Pending > 0)
+                    if (count.Readers[i] is var reader && reader.HasWork)
                     {
                         var sighting = sightings[(channel.Group, reader.Number)] = await SightAsync(channel, count, reader, begun);
                         count.Readers[i] = reader with { Lag = sighting.Lag ?? 0, Idle = time.GetElapsedTime(sighting.Since, begun) };
@@ -122,21 +124,31 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             Members = reader.Members.Count,
             Filters = reader.Consumer is { Filters: [_, ..] filters } ? [.. filters] : [],
             LastSent = reader.LastSent,
-            Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence),
-            Pending = reader.Pending.Count,
+            Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence) + CountHeld(reader),
+            Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + CountGivenUp(reader)),
+            Unfinished = reader.Pending.Count,
             FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
             IsPaused = reader.Consumer?.PausedUntil > now,
         }),
     ];
 
+    /// <summary>In the log of a consumer with order by key, a pending message without a count of deliveries was never delivered.</summary>
+    private static ulong CountHeld(SubscriptionState reader) =>
+        reader.Consumer is { OrderBy.Length: > 0 } ? reader.Pending.Count - Math.Min(reader.Pending.Count, (ulong)reader.Failed.Count) : 0;
+
+    /// <summary>Messages that are pending in the log although no ack is awaited. <c>CONSUMER.INFO</c> leaves them out too.</summary>
+    private static ulong CountGivenUp(SubscriptionState reader) => reader.Consumer is { OrderBy.Length: > 0 } or { DeadLetters.Length: > 0 }
+        ? (ulong)FailedDeliveries.Of(new ChannelPolicy { MaxDeliveries = reader.Consumer.MaxDeliveries, CountsDeliveries = true }, reader.Failed).GivenUp.Count
+        : 0;
+
     private async Task<ReaderSample> SightAsync(ChannelReplica channel, ChannelCount count, ReaderCount reader, long now)
     {
         var before = _sightings.GetValueOrDefault((channel.Group, reader.Number));
-        var (finished, range) = (reader.LastSent - reader.Pending, (reader.LastSent, count.LastSequence, reader.Lag));
+        var (finished, range) = (reader.LastSent - reader.Unfinished, (reader.LastSent, count.LastSequence, reader.Lag));
         var lag = reader.Filters.Length == 0 || reader.Lag == 0 ? reader.Lag
             : before is { Lag: { } known } && before.Range == range && before.Filters.AsSpan().SequenceEqual(reader.Filters) ? known
             : await CountMatchesAsync(channel, reader.Name);
-        var hasWork = (lag ?? 0) + reader.Pending > 0 && !reader.IsPaused;
+        var hasWork = (lag ?? 0) + reader.Unfinished > 0 && !reader.IsPaused;
         var since = hasWork && before is { HasWork: true } && before.Finished == finished ? before.Since : now;
         return new ReaderSample(range, reader.Filters, lag, finished, hasWork, since);
     }

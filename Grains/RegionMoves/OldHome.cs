@@ -215,7 +215,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
                     Hold = hold,
 
                     // The new home may have older servers, and decides itself whether the times are saved.
-                    Consumers = { machine.Consumers.Select(static consumer => SavedProgress.MarkTimes(consumer.ToRecord(withUnsaved: true), isSaved: false)) },
+                    Consumers = { machine.Consumers.Select(static consumer => SavedProgress.MarkTimes(consumer.ToMovedRecord(), isSaved: false)) },
                     Schedules = { machine.Schedules.ToRecords() },
                 },
                 Sources = { stats.Memory!.Sources.Select(static source => new SourcePosition { Source = source.Source, Sequence = source.Sequence }) },

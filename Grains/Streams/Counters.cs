@@ -83,7 +83,7 @@ internal sealed class Counters(StreamTail stream)
         }
 
         var text = value.ToString(CultureInfo.InvariantCulture);
-        var added = sources is null ? "" : $"Nats-Counter-Sources: {sources}\r\n";
+        var added = HeaderBlock.Line("Nats-Counter-Sources", sources ?? "");
         var headers = isSourced
             ? HeaderBlock.Rewrite(own, string.Create(CultureInfo.InvariantCulture, $"Nats-Incr: {increment}\r\n{added}"), "Nats-Counter-Sources:", "Nats-Incr:")
             : HeaderBlock.Rewrite(own, added, "Nats-Counter-Sources:");

@@ -39,9 +39,8 @@ internal static class SourceHeader
     public static byte[] Write(ReadOnlySpan<byte> headers, StreamSource origin, ulong sequence, string subject)
     {
         var name = origin.FullName;
-        var line = string.Create(
-            CultureInfo.InvariantCulture,
-            $"Nats-Stream-Source: {name} {sequence}{origin.Key.AsSpan(name.Length)} {subject}\r\n");
+        var line = HeaderBlock.Line(
+            "Nats-Stream-Source", string.Create(CultureInfo.InvariantCulture, $"{name} {sequence}{origin.Key.AsSpan(name.Length)} {subject}"));
         return HeaderBlock.Rewrite(headers, line, "Nats-Stream-Source:", "Nats-Expected-", "Nats-Batch-");
     }
 }

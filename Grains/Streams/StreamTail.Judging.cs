@@ -73,11 +73,11 @@ internal sealed partial class StreamTail
 
     /// <summary>
     /// Judges a message from another stream. Its publisher's expectations are ignored, but it is accepted only once and in order: after a message that found no
-    /// room, the rest of the batch is refused too.
+    /// room, the rest of the batch is refused too. That does not hold for dead letters, which do not depend on each other.
     /// </summary>
     private PublishVerdict? JudgeSourced(in Record record, ulong last, ulong count, ulong size, long now, int place)
     {
-        if (_verdicts is [.., { Reason: not PublishRefusal.Duplicate } refused])
+        if (_verdicts is [.., { Reason: not PublishRefusal.Duplicate } refused] && !DeadLetterHeaders.IsReserved(record.MessageId))
         {
             return refused with { Place = place };
         }

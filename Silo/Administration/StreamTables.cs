@@ -95,8 +95,14 @@ internal static class StreamTables
 
         if (page.TryGetProperty("oldest", out var oldest))
         {
-            text.Append("The oldest message that it has not finished:\n").Append(Message(oldest))
-                .Append("To send it again: bayou stream resend ").AppendJoin(' ', Text(page, "stream"), Text(oldest, "sequence")).Append("\n\n");
+            text.Append("The oldest message that it has not finished:\n").Append(Message(oldest)).Append('\n');
+        }
+
+        if (info.TryGetProperty("dead_letters", out _))
+        {
+            var names = $"{Text(page, "stream")} {Text(page, "consumer")}";
+            text.Append("To see its dead letters: bayou consumer dead-letters ").Append(names)
+                .Append("\nTo send them again: bayou consumer resend ").Append(names).Append(" --all\n\n");
         }
 
         return text.Append(Settings(info)).ToString();

@@ -34,7 +34,12 @@ internal sealed partial class JetStreamApi
     public async Task<byte[]> AnswerAsync(ForwardedRequest request)
     {
         var early = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var call = new ApiCall(request.Subject, request.Body, () => request.Client) { Hops = request.Hops, IsAudited = request.IsAudited };
+        var call = new ApiCall(request.Subject, request.Body, () => request.Client)
+        {
+            Hops = request.Hops,
+            IsAudited = request.IsAudited,
+            Rights = request.Rights,
+        };
         var handled = HandleAsync(call with { Answer = answer => early.TrySetResult(answer) }, replyTo: "");
         await Task.WhenAny(early.Task, handled);
         return early.Task.IsCompleted ? await early.Task : (await handled)?.Body ?? [];
@@ -190,7 +195,7 @@ internal sealed partial class JetStreamApi
     /// <summary>The cluster that answers also counts and audits the request.</summary>
     private async Task<ApiReply> ForwardAsync(SuperCluster cluster, string home, ApiSubject request, ApiCall call)
     {
-        var forwarded = new ForwardedRequest(_account, call.Subject, call.Body, call.DescribeClient(), call.Hops + 1, call.IsAudited);
+        var forwarded = new ForwardedRequest(_account, call.Subject, call.Body, call.DescribeClient(), call.Hops + 1, call.IsAudited, call.Rights);
         if (call.Hops >= HomeAddress.MaxHops
             || await cluster.Calls.CallAsync(home, ForwardVerb, DirectoryJson.Write(forwarded), ForwardTimeout) is not { } answer)
         {

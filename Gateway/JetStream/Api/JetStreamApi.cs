@@ -77,12 +77,13 @@ internal sealed partial class JetStreamApi
         };
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
-        Consumers = new ConsumerRequests(Streams, grains, channels, options.JetStream.ConsumerPolicies, time, Advisories);
+        var letters = new LetterChecks(Streams, logger);
+        Consumers = new ConsumerRequests(Streams, grains, channels, options.JetStream.ConsumerPolicies, letters, time, Advisories);
         _pulls = new PullQueues(time);
         var reads = new DirectReads(Streams.Account, channels, time, catalog.SuperCluster is null ? null : new MirrorChecks(grains, time));
         _gets = new DirectGets(reads, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
-        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
+        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger) { CheckLetters = letters.FindObstacleAsync };
         if (catalog.SuperCluster is { } cluster)
         {
             Lists = new MergedLists(cluster, Streams, _account, _domain);
@@ -206,6 +207,9 @@ internal sealed partial class JetStreamApi
         {
             NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
             Hops = hops,
+
+            // A pull needs no rights, and is too frequent for the cost.
+            Rights = message.Subject[prefixLength..].StartsWith("CONSUMER.MSG.NEXT."u8) ? null : WriteRights.Of(message, _account),
         };
     }
 
@@ -275,7 +279,7 @@ internal sealed partial class JetStreamApi
                 case ApiOperation.DirectGet:
                     return await _gets.HandleAsync(request, body, replyTo);
                 case var _ when call.Subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
-                    return Conclude(call, await Consumers.HandleAsync(request, body));
+                    return Conclude(call, await Consumers.HandleAsync(request, body, call.Rights));
                 default:
                     return Conclude(call, await Streams.HandleAsync(request, body));
             }

@@ -14,8 +14,8 @@ namespace Bayou.Gateway.JetStream.Consumers;
 
 /// <summary>Answers API requests about consumers, and forwards pull requests.</summary>
 internal sealed class ConsumerRequests(
-    StreamRequests streams, IGrainFactory grains, ChannelClient channels, IReadOnlyDictionary<string, ConsumerPolicy> policies, TimeProvider time,
-    Advisories advisories)
+    StreamRequests streams, IGrainFactory grains, ChannelClient channels, IReadOnlyDictionary<string, ConsumerPolicy> policies, LetterChecks letters,
+    TimeProvider time, Advisories advisories)
 {
     private const int NameLength = 8;
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -25,10 +25,10 @@ internal sealed class ConsumerRequests(
 
     private readonly RecentlyUsed<(string Stream, string Consumer), (ConsumerConfig Config, string Channel, long Read)> _configs = new(time);
 
-    public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body)
+    public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights)
     {
         var answer = subject.Operation is ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate
-            ? await PutAsync(subject, body)
+            ? await PutAsync(subject, body, rights)
             : await OnStreamAsync(subject.Stream, stream => HandleAsync(subject, stream, body));
         return ApiAnswer.Write(subject.Operation, answer);
     }
@@ -151,12 +151,18 @@ internal sealed class ConsumerRequests(
         : config.ApiLevel > 0 ? await streams.Account.RequireCurrentLevelAsync()
         : null;
 
-    private async Task<ApiError?> CheckMetadataAsync(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, string stream) =>
-        ConsumerMetadataRules.FindMistake(requested, completed, current, stream) is { } mistake ? ApiErrors.ConsumerCreate(mistake) with { Code = 400 }
-        : ConsumerMetadataRules.IsNew(ConsumerMetadata.DeadLetters, requested, current) && ConsumerMetadata.DeadLettersOf(requested) is { Length: > 0 } letters
-            && await streams.FindAsync(letters) is null
-            ? ApiErrors.ConsumerCreate($"metadata key \"{ConsumerMetadata.DeadLetters}\" names the stream {letters}, which does not exist") with { Code = 400 }
-        : null;
+    private async Task<ApiError?> CheckMetadataAsync(
+        ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, string stream, WriteRights? rights)
+    {
+        var mistake = ConsumerMetadataRules.FindMistake(requested, completed, current, stream);
+        if (mistake is null && ConsumerMetadataRules.IsNew(ConsumerMetadata.DeadLetters, requested, current)
+            && ConsumerMetadata.DeadLettersOf(requested) is { Length: > 0 } name && await letters.FindObstacleAsync(name, rights) is { } obstacle)
+        {
+            mistake = $"metadata key \"{ConsumerMetadata.DeadLetters}\" {obstacle}";
+        }
+
+        return mistake is null ? null : ApiErrors.ConsumerCreate(mistake) with { Code = 400 };
+    }
 
     private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
         TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
@@ -165,26 +171,26 @@ internal sealed class ConsumerRequests(
     private static StreamUse UseOf(ConsumerConfig config) =>
         config is { DurableName: null, AckPolicy: AckPolicy.None, Direct: false } ? StreamUse.Read : StreamUse.Change;
 
-    private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body) =>
+    private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights) =>
         ConsumerCreateRequest.Read(subject, body.Span, out var request)
         ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
         ?? await OnStreamAsync(subject.Stream, stream => request.Config switch
         {
             var config when !stream.Allows(UseOf(config)) => Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
-            { Direct: true, Sourcing: true, Name: { } name } => PutSourcingAsync(request, name, stream),
-            _ => PutAsync(request, stream),
+            { Direct: true, Sourcing: true, Name: { } name } => PutSourcingAsync(request, name, stream, rights),
+            _ => PutAsync(request, stream, rights),
         });
 
     /// <summary>
     /// Serves a server that copies the stream, and that names the same consumer after each interruption. Where acks remove messages the consumer lasts, and
     /// starts again behind what that server has stored.
     /// </summary>
-    private async Task<object> PutSourcingAsync(ConsumerCreateRequest request, string name, StreamSettings stream)
+    private async Task<object> PutSourcingAsync(ConsumerCreateRequest request, string name, StreamSettings stream, WriteRights? rights)
     {
         if (stream.Retention == StreamRetention.Limits)
         {
             var unique = $"{name}-{Chance.SecretText(NameCharacters, NameLength)}";
-            return await PutAsync(request with { Config = request.Config with { Name = unique, MemoryStorage = true } }, stream);
+            return await PutAsync(request with { Config = request.Config with { Name = unique, MemoryStorage = true } }, stream, rights);
         }
 
         var known = await streams.ReadConsumersAsync(stream, name);
@@ -201,18 +207,18 @@ internal sealed class ConsumerRequests(
             StartSequence = start.StartSequence,
             StartTime = start.StartTime,
         };
-        var answer = await PutAsync(request with { Config = config }, stream, known);
+        var answer = await PutAsync(request with { Config = config }, stream, known, rights);
         return answer is ApiError || known.Count == 0 ? answer
             : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(name, 0)) is { Consumer: { } reset }
                 ? Describe(reset)
             : ApiErrors.ConsumerNotFound;
     }
 
-    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream)
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, WriteRights? rights)
     {
         var known = request.Config.GivenName is { } name ? await streams.ReadConsumersAsync(stream, name) : [];
         var dependsOnOthers = stream.Retention == StreamRetention.WorkQueue && !FitsWorkQueue(request.Config, known.Values.FirstOrDefault());
-        return await PutAsync(request, stream, dependsOnOthers ? await streams.ReadConsumersAsync(stream, name: null) : known);
+        return await PutAsync(request, stream, dependsOnOthers ? await streams.ReadConsumersAsync(stream, name: null) : known, rights);
     }
 
     /// <summary>
@@ -222,7 +228,7 @@ internal sealed class ConsumerRequests(
     private static bool FitsWorkQueue(ConsumerConfig config, ConsumerConfig? current) =>
         current?.Filters.SequenceEqual(config.Filters) ?? config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
 
-    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights)
     {
         var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
         var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
@@ -231,9 +237,10 @@ internal sealed class ConsumerRequests(
             return tooLarge;
         }
 
-        var completed = request with { Config = ConsumerMetadataRules.Complete(request, current, stream.Name, policies) };
+        var filled = ConsumerMetadataRules.Complete(request, current, stream.Name, policies);
+        var completed = request with { Config = await letters.CheckPolicyAsync(request.Config, filled, current, rights) };
         if ((ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
-            ?? await CheckMetadataAsync(request.Config, config, current, stream.Name) ?? await RequireLevelAsync(config)) is { } refusal)
+            ?? await CheckMetadataAsync(request.Config, config, current, stream.Name, rights) ?? await RequireLevelAsync(config)) is { } refusal)
         {
             return refusal;
         }
@@ -252,7 +259,14 @@ internal sealed class ConsumerRequests(
             // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
             known = stream.Retention == StreamRetention.WorkQueue ? await streams.ReadConsumersAsync(stream, name: null) : known;
             known[name] = SettingsCodec.ConfigOf(other);
-            return await PutAsync(request, stream, known);
+            return await PutAsync(request, stream, known, rights);
+        }
+
+        if (change?.Outcome == ConsumerOutcome.Unavailable && current is not null && ConsumerMetadata.KeyWaits(current)
+            && LetterChecks.IsChangedByPolicy(request.Config, completed.Config, current))
+        {
+            // Keys wait for letters in the former stream. The client has not asked for another, so its update goes through without that change.
+            return await PutAsync(request with { Config = LetterChecks.KeepLetters(request.Config, completed.Config, current) }, stream, known, rights);
         }
 
         _configs.Remove((stream.Name, name));
@@ -333,7 +347,9 @@ internal sealed class ConsumerRequests(
             ? new PriorityGroupInfo(group, pin.Id, UnixTime.FromNanoseconds(pin.Since))
             : new PriorityGroupInfo(group, PinnedClientId: null, PinnedTime: null)).ToList(),
         Order = consumer.Order is { } order ? OrderInfo.Of(order) : null,
-        DeadLetters = consumer.DeadLetters is { } letters ? new(consumer.Settings.DeadLetters, letters.UnstoredCount, letters.Refusal) : null,
+        DeadLetters = consumer.DeadLetters is { } dead
+            ? new(consumer.Settings.DeadLetters, dead.UnstoredCount, dead.Refusal, dead.ResentLetters?.Length)
+            : null,
     };
 
     private static SequenceInfo SequenceOf(ulong consumer, ulong stream, long lastActive) => new()

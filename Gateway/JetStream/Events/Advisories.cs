@@ -178,6 +178,9 @@ internal sealed record ApiCall(string Subject, byte[] Body, Func<RequestInfo?> D
     /// <summary>Whether the request is counted and gets an audit event.</summary>
     public bool IsAudited { get; init; } = true;
 
+    /// <summary>Where its sender may publish; null for everywhere.</summary>
+    public WriteRights? Rights { get; init; }
+
     /// <summary>Whether the request requires an API level that this server lacks.</summary>
     public bool NeedsHigherLevel { get; init; }
 

@@ -25,7 +25,7 @@ internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPubl
         {
             Subject = target,
             ReplyTo = Encoding.UTF8.GetBytes(replyTo ?? ""),
-            Headers = headers is [] ? [] : HeaderBlock.Rewrite([], string.Concat(headers.Select(static header => $"{header.Name}: {header.Value}\r\n"))),
+            Headers = headers is [] ? [] : HeaderBlock.Rewrite([], string.Concat(headers.Select(static header => HeaderBlock.Line(header.Name, header.Value)))),
             Payload = payload,
         });
         publisher.Flush();

@@ -18,6 +18,7 @@ internal static class PositionHeaders
         Span<char> text = stackalloc char[32];
         _ = UnixTime.FromNanoseconds(timestamp).UtcDateTime.TryFormat(text, out var length, "O", CultureInfo.InvariantCulture);
         ReadOnlySpan<char> time = text[..length].TrimEnd('Z').TrimEnd('0').TrimEnd('.');
+        (stream, subject) = (HeaderBlock.Value(stream), HeaderBlock.Value(subject));
         var place = string.Create(
             CultureInfo.InvariantCulture,
             $"Nats-Stream: {stream}\r\nNats-Subject: {subject}\r\nNats-Sequence: {sequence}\r\nNats-Time-Stamp: {time}Z\r\n{others}");

@@ -58,13 +58,16 @@ internal static class StreamSubjectRules
         _ => null,
     };
 
+    /// <summary>The arguments of a function may have spaces. A line end would get into headers, where a source names its transform.</summary>
+    private static bool HasLineEnd(string text) => text.AsSpan().ContainsAny('\r', '\n');
+
     /// <summary>The first fault of a destination that does not depend on the source.</summary>
     private static string? FindWrongToken(string destination)
     {
         var tokens = destination.Split('.');
         return tokens.Select((token, index) => token switch
         {
-            "" => InvalidTransform,
+            _ when token.Length == 0 || HasLineEnd(token) => InvalidTransform,
             _ when index > 0 && tokens[index - 1] == ChannelPattern.All => $"{InvalidTransform} in {token}",
             ['{', '{', _, .., '}', '}'] =>
                 SubjectTransform.Parse("*", token, out _) is { } problem && problem.Contains("unknown function", StringComparison.Ordinal) ? problem : null,

@@ -37,6 +37,9 @@ internal sealed partial class StreamRestores(
 
     private readonly Lock _gate = new();
 
+    /// <summary>Says why a sender with these rights may not name a stream for dead letters; null if it may.</summary>
+    public required Func<string, WriteRights?, Task<string?>> CheckLetters { get; init; }
+
     /// <summary>The subjects on which clients send their chunks.</summary>
     public static string ChunkSubjects => Prefix + ">";
 
@@ -55,6 +58,7 @@ internal sealed partial class StreamRestores(
         var subject = $"{Prefix}{name}.{Chance.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
         var quota = await FindRoomAsync(config);
         var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
+        restore.Rights = call.Rights;
         restore.Offer = replies.OfferToLeaves(subject);
         _restores[subject] = restore;
         restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
@@ -252,6 +256,15 @@ internal sealed partial class StreamRestores(
             return obstacle;
         }
 
+        // A sender without restrictions may restore the stream for letters later. Each letter is checked against that stream anyway.
+        foreach (var (name, consumer) in backup.Consumers.Where(_ => restore.Rights is not null))
+        {
+            if (ConsumerMetadata.DeadLettersOf(consumer.Config) is { Length: > 0 } letters && await CheckLetters(letters, restore.Rights) is { } reason)
+            {
+                return ApiErrors.StreamRestore($"for its dead letters, consumer {name} {reason}");
+            }
+        }
+
         var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
         var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
         {
@@ -339,6 +352,9 @@ internal sealed partial class StreamRestores(
     {
         /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
         public required Action<long?> TellEnd { get; init; }
+
+        /// <summary>Where the sender of the request may publish; null for everywhere.</summary>
+        public WriteRights? Rights { get; set; }
 
         public ITimer? Deadline { get; set; }
 

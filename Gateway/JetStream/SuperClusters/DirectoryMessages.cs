@@ -54,7 +54,8 @@ internal sealed class Listing
 internal sealed record ListQuestion(ulong[] Digests, bool IsExact);
 
 /// <summary>A client's request on its way to another cluster.</summary>
-internal sealed record ForwardedRequest(string Account, string Subject, byte[] Body, RequestInfo? Client, int Hops, bool IsAudited);
+internal sealed record ForwardedRequest(
+    string Account, string Subject, byte[] Body, RequestInfo? Client, int Hops, bool IsAudited, WriteRights? Rights = null);
 
 /// <summary>Asks a cluster to describe some of its streams.</summary>
 internal sealed record DescribeQuestion(string Account, string[] Names);

@@ -60,6 +60,9 @@ public abstract class Connection : IPublisher
     /// <inheritdoc/>
     public virtual IPublishRights? Rights => null;
 
+    /// <summary>The permissions of a client or leaf as they were given; null for none. Unlike <see cref="Rights"/>, any thread may read them.</summary>
+    public virtual UserPermissions? Granted => null;
+
     /// <inheritdoc/>
     public virtual IReadControl? ReadControl => null;
 

@@ -100,7 +100,7 @@ internal sealed partial class MessageDispatcher
             return;
         }
 
-        var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, $"Nats-Trace-Hop: {hop}\r\n", "Nats-Trace-Hop:");
+        var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, HeaderBlock.Line("Nats-Trace-Hop", hop), "Nats-Trace-Hop:");
         var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
         Relay<Untraced>(peer, origin, copy, queueGroups, DigitsOf(message.Payload.Length), ref tally);
         trace.OnRelayed(peer, hop, error: null);

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 
 namespace Bayou.Gateway.Routing;
@@ -22,6 +23,9 @@ public abstract class SubscriberConnection : Connection
 
     /// <inheritdoc/>
     public sealed override IPublishRights? Rights => Permissions;
+
+    /// <inheritdoc/>
+    public sealed override UserPermissions? Granted => Permissions?.Granted;
 
     internal ClientSubscriptions Subscriptions { get; }
 

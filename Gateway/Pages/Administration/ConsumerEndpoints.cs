@@ -44,7 +44,7 @@ internal sealed class ConsumerEndpoints(
             Limit = 1,
             MaxPayloadBytes = ContentsQuery.MaxShownBytes,
         };
-        return position.Lag + position.Pending > 0 && await messages.ReadAsync(channel, selection) is { Messages: [var message] } ? message : null;
+        return position.HasWork && await messages.ReadAsync(channel, selection) is { Messages: [var message] } ? message : null;
     }
 
     public async Task<AdminResult> CreateAsync(ConsumerConfigRequest request)
@@ -148,10 +148,13 @@ public record ConsumerRequest : StreamRequest, IAccountRequest
 }
 
 /// <summary>The body of <c>/bayou/consumers/create</c> and <c>update</c>.</summary>
-public sealed record ConsumerConfigRequest : ConsumerRequest
+public sealed record ConsumerConfigRequest : ConsumerRequest, IAccountRequest
 {
     /// <inheritdoc cref="StreamConfigRequest.Config"/>
     public JsonObject? Config { get; init; }
+
+    /// <summary>The text is searched, since JetStream reads the names of fields in any case.</summary>
+    bool IAccountRequest.NamesStreamForLetters => Config?.ToJsonString().Contains("\"bayou.dead_letters\":", StringComparison.Ordinal) == true;
 }
 
 /// <summary>The body of <c>/bayou/consumers/pause</c>.</summary>

@@ -14,9 +14,11 @@ internal static class ConsumerFindings
     {
         var (lag, pending, redelivered) = ((long)info["num_pending"]!, (long)info["num_ack_pending"]!, (long)info["num_redelivered"]!);
         var config = info["config"]!;
-        yield return lag + pending == 0
-            ? "It has finished every message."
-            : $"It has {Messages(lag + pending)} to finish: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged.";
+        var hasGivenUp = (long?)info["order"]?["num_blocked"] > 0 || (long?)info["dead_letters"]?["num_unstored"] > 0;
+        yield return lag + pending > 0
+            ? $"It has {Messages(lag + pending)} to finish: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged."
+            : hasGivenUp ? "It has nothing to deliver, but messages that it has given up are not settled."
+            : "It has finished every message.";
         if ((bool?)info["paused"] == true)
         {
             yield return $"It is paused until {config["pause_until"]}.";
@@ -52,6 +54,11 @@ internal static class ConsumerFindings
         if (info["dead_letters"] is { } letters && letters["error"] is { } error)
         {
             yield return $"Stream {letters["stream"]} does not take its dead letters: {error}.";
+        }
+
+        if ((long?)info["dead_letters"]?["num_resent"] is > 0 and var resent)
+        {
+            yield return $"Stream {info["dead_letters"]!["stream"]} keeps {ConfigChanges.Count(resent, "dead letter")} until what was sent again is finished.";
         }
 
         // Clients of a nats-server that is joined by a route are not known here, but their requests and subscriptions are.

@@ -7,7 +7,10 @@ using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Lists the dead letters of a consumer, and sends them again or drops them. A letter is deleted only after its consumer has taken it.</summary>
+/// <summary>
+/// Lists the dead letters of a consumer, and sends them again or drops them. A letter that is sent again stays until the consumer has finished its message,
+/// and is left out of the list meanwhile.
+/// </summary>
 internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdministration messages, TimeProvider time)
 {
     /// <summary>A request for all letters stops after this time, well before its caller gives up.</summary>
@@ -21,6 +24,11 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
     {
         var box = await OpenAsync(query.Stream, query.Consumer);
         var (letters, page) = await FindAsync(box, query.From ?? 0, before: null, query.Limit);
+        while (letters.Count == 0 && page.Messages.Any(letter => box.Resent.Contains(letter.Sequence)) && NextOf(page, query.Limit) is { } next)
+        {
+            (letters, page) = await FindAsync(box, next, before: null, query.Limit);
+        }
+
         return new DeadLettersReport
         {
             Stream = box.Stream,
@@ -84,14 +92,15 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
 
     private async Task SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters, int count)
     {
-        if (await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped) is { } refusal)
+        var settlement = await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped, mayDelete: !keepsLetters);
+        if (settlement.Refusal is { } refusal)
         {
             // Later letters may be of the same key, so only the operator can let them go ahead.
             throw new AdminRefusedException(
                 AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done. To go on without it, drop it or name others.");
         }
 
-        if (!keepsLetters)
+        if (!keepsLetters && !settlement.IsDeletedLater)
         {
             await jetStream.RequestAsync("STREAM.MSG.DELETE", box.Letters, body: new JsonObject { ["seq"] = sequence, ["no_erase"] = true });
         }
@@ -113,6 +122,12 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
     {
         foreach (var sequence in sequences)
         {
+            if (box.Resent.Contains(sequence))
+            {
+                throw new AdminRefusedException(
+                    AdminOutcome.Refused, $"Dead letter {sequence} was sent again already, and stays until consumer {box.Consumer} has finished its message.");
+            }
+
             if (sequence == ulong.MaxValue || (await FindAsync(box, sequence, sequence + 1, limit: 1)).Letters.Count == 0)
             {
                 throw new AdminRefusedException(AdminOutcome.NotFound, $"Message {sequence} of {box.Letters} is no dead letter of consumer {box.Consumer}.");
@@ -137,7 +152,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         var page = await messages.ReadAsync(box.Channel, selection) ?? throw NoStream(box.Letters);
 
         // The search also finds the text in a payload, and in any case.
-        return ([.. page.Messages.Where(message => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
+        return ([.. page.Messages.Where(message => !box.Resent.Contains(message.Sequence) && DeadLetterHeaders.Read(message.Headers.Span) is { } origin
             && (origin.Stream, origin.Consumer) == (ChannelKey.Parse(box.Stream).Name, box.Consumer))], page);
     }
 
@@ -150,13 +165,14 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         }
 
         var letters = ChannelKey.Parse(stream).Beside(name).ToString();
-        return new LetterBox(stream, consumer, letters, await messages.FindChannelAsync(letters) ?? throw NoStream(letters));
+        var channel = await messages.FindChannelAsync(letters) ?? throw NoStream(letters);
+        return new LetterBox(stream, consumer, letters, channel, [.. await messages.FindResentLettersAsync(stream, consumer)]);
     }
 
     private static AdminRefusedException NoStream(string name) => new(AdminOutcome.NotFound, $"There is no stream {name}.");
 
-    /// <summary>A consumer, with the name and the channel of the stream that has its letters.</summary>
-    private sealed record LetterBox(string Stream, string Consumer, string Letters, string Channel);
+    /// <summary>A consumer, with the name and the channel of the stream that has its letters, and the letters that are sent again already.</summary>
+    private sealed record LetterBox(string Stream, string Consumer, string Letters, string Channel, HashSet<ulong> Resent);
 }
 
 public sealed record DeadLettersQuery : ContentsQuery, IAccountRequest

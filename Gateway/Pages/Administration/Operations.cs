@@ -109,7 +109,7 @@ public static class Operations
         static (DeadLetterEndpoints letters, DeadLettersQuery query) => letters.ReadAsync(query));
 
     public static Operation<DeadLettersRequest> ResendDeadLetters { get; } = Action(
-        "dead_letters/resend", UnrestrictedUsers, "Send dead letters again to their consumer, and delete them",
+        "dead_letters/resend", UnrestrictedUsers, "Send dead letters again to their consumer, which deletes them once they are finished",
         static (DeadLetterEndpoints letters, DeadLettersRequest request) => letters.ResendAsync(request));
 
     public static Operation<DeadLettersRequest> DropDeadLetters { get; } = Action(

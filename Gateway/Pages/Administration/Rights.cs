@@ -48,6 +48,12 @@ internal sealed class UserRight(IReadOnlyList<string> requests) : IRight<IAccoun
             throw Forbidden("A user with restricted permissions may not do this.");
         }
 
+        // The operation reaches JetStream without the user, so JetStream cannot check whether the user may publish to that stream.
+        if (request.NamesStreamForLetters)
+        {
+            throw Forbidden("A user with restricted permissions sets bayou.dead_letters with a client library, by $JS.API.CONSUMER.CREATE.");
+        }
+
         foreach (var needed in requests)
         {
             var subject = "$JS.API." + string.Join('.', needed.Split('.').Select(token => token switch
@@ -79,6 +85,9 @@ internal interface IAccountRequest
 
     /// <summary>The consumer for which a user's permissions are checked.</summary>
     string? Consumer => null;
+
+    /// <summary>Whether the request may give a consumer a stream for dead letters.</summary>
+    bool NamesStreamForLetters => false;
 
     /// <summary>A copy that reaches nothing outside the account.</summary>
     /// <exception cref="RequestRefusedException">The request names something in another account.</exception>

@@ -132,7 +132,7 @@ internal sealed record ConsumerOverview
             { IsPaused: true } => ConsumerHealth.Paused,
             { IsStalled: true } => ConsumerHealth.Stalled,
             { IsConsumer: false, Members: 0 } => ConsumerHealth.Offline,
-            { Lag: 0, Pending: 0 } => ConsumerHealth.Current,
+            { HasWork: false } => ConsumerHealth.Current,
             _ => ConsumerHealth.Behind,
         },
         LastSent = reader.LastSent,

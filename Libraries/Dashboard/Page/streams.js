@@ -248,12 +248,16 @@ export const consumer = (stream, name) => ({
       $("diagnosis").hidden = false;
       $("findings").className = page.state === "stalled" ? "trouble" : "";
       $("findings").replaceChildren(...page.findings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));
-      if (oldest && info.num_redelivered > 0) failure = { what, message: oldest };
+
+      // A consumer with dead letters gets its failed messages again from those alone.
+      if (oldest && info.num_redelivered > 0 && !info.dead_letters) failure = { what, message: oldest };
       const failed = failure?.what === what && failure.message.sequence !== oldest?.sequence && failure.message;
       $("finished").hidden = !failed;
       show($("failed"), messageHeads(true), failed ? [messageLine({ stream }, failed)] : [], "");
       $("stuck").hidden = !oldest;
-      show($("oldest"), messageHeads(true), oldest ? [messageLine({ stream }, oldest)] : [], "");
+
+      // An unfinished message needs no copy: its consumer would get both.
+      show($("oldest"), messageHeads(true).slice(0, -1), oldest ? [messageLine({ stream }, oldest).slice(0, -1)] : [], "");
       $("caption").textContent = "Clients that read it";
       const columns = clientColumns.toSpliced(
         -4, 3, ["Last request", "", row => row.pulled_seconds_ago === undefined ? "subscribes" : `${number(row.pulled_seconds_ago)} s ago`]);

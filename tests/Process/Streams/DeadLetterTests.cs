@@ -42,6 +42,12 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
         Assert.Matches("Dead letter 3 stays.* The 2 before it are done", await ResendAllAsync());
 
         await client.ExpectAsync(_name, "newer a a");
+        await client.ExpectAsync(Letters, "a a b");
+        for (var left = 3; left > 0; left--)
+        {
+            await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+ACK"u8);
+        }
+
         await client.ExpectAsync(Letters, "b");
     }
 

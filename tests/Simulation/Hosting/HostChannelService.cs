@@ -59,6 +59,8 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
             ? forwarded
             : await PublishHereAsync(channel, batch);
 
+    Task IPublishPort.DeleteAsync(ChannelName channel, ulong sequence, long timestamp) => throw new NotSupportedException("No letter is sent again here.");
+
     private async Task<PublishResult> PublishHereAsync(ChannelName channel, BatchBytes batch)
     {
         try

@@ -20,7 +20,8 @@ public sealed class SurfaceTests
         "RequestInfo",
 
         // Accounts and users.
-        "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",
+        "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "SubjectPermissions",
+        "ResponsePermission", "UserPermissions",
 
         // The server and its settings.
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",

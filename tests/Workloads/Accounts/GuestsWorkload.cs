@@ -129,23 +129,16 @@ public sealed class GuestsWorkload(World world) : Workload(world)
 
     private async Task CheckVaultAsync(Account account, Destination entries)
     {
-        var hasLetters = false;
         foreach (var stored in await ConnectJetStream(_site, account.Owner, "auditor").ReadAsync(Guarded))
         {
             if (account == _host && _consumers.GetValueOrDefault(stored.Headers["Nats-Dead-Letter-Consumer"] ?? "") is (not null, Guarded) consumer)
             {
-                hasLetters = true;
                 Ledger.Report($"letter: enters a stream on the word of {consumer.Maker.Role}", $"{Guarded} of {account} has it", Ledger.Find(stored.Payload));
             }
             else
             {
                 entries.Receive(stored.Payload, $"stored at sequence {stored.Sequence}");
             }
-        }
-
-        foreach (var entry in hasLetters ? entries.Missing.ToList() : [])
-        {
-            entries.Excuse(entry, "letters have pushed it out, which is reported by itself");
         }
 
         entries.Close();
@@ -206,9 +199,9 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             },
         });
         Ledger.Count($"guests: consumers, {(answer.IsSuccess ? "made" : answer.IsPassing ? "in doubt" : "refused")}");
-        if (answer.IsSuccess && target is not (Box or Guarded or ['$', not 'G', ..]))
+        if (answer.IsSuccess && (target != Box || guest != _guests[0]))
         {
-            Ledger.Report("letter: a consumer is made whose stream for letters cannot be", $"{name} names {target}");
+            Ledger.Report("letter: a consumer is made whose stream for letters cannot be", $"{name} of {guest.Role} names {target}");
         }
 
         await World.WaitAsync(1);

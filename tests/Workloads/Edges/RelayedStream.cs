@@ -90,9 +90,7 @@ internal sealed class RelayedStream(Workload workload, Site site, Account accoun
     {
         twin.Missing.Where(message => !isOwed(message)).ToList().ForEach(message => twin.Excuse(message, "it may have been at another site then"));
         var auditor = workload.ConnectJetStream(backup.Copy, account.Owner, "auditor");
-
-        // A letter in an outbox is reported by the workload of its consumer.
-        foreach (var stored in (await auditor.ReadAsync(stream)).Where(stored => !stored.IsLetter || stream[0] != '$'))
+        foreach (var stored in await auditor.ReadAsync(stream))
         {
             twin.Receive(stored.Payload, $"stored in {stream} at sequence {stored.Sequence}");
         }

@@ -128,23 +128,12 @@ internal sealed class Truck
     /// <summary>Reports a cause that an operator can see in the first message, and removes it; false if there is none.</summary>
     private async Task<bool> HelpOnAsync()
     {
-        if (await _owner.ReadAsync(_outbox) is not [var first, ..] waiting)
+        if (await _owner.ReadAsync(_outbox) is not [var first, ..])
         {
             return false;
         }
 
         var (details, message) = ($"{Site}: {_lastProblem}", Ledger.Find(first.Payload));
-        if (first.IsLetter)
-        {
-            Ledger.Report("outbox: stands for good, at a letter that a consumer has put into it", details, message);
-            foreach (var letter in waiting.Where(static stored => stored.IsLetter))
-            {
-                await _owner.InsistAsync($"STREAM.MSG.DELETE.{_outbox}", new JsonObject { ["seq"] = letter.Sequence });
-            }
-
-            return (await _owner.ReadAsync(_outbox)).TrueForAll(static stored => !stored.IsLetter);
-        }
-
         if (!_subjects.Except(_forwarded).Any(subject => SubjectFilter.Covers(subject, first.Subject)))
         {
             return false;

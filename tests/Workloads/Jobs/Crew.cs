@@ -20,19 +20,26 @@ internal sealed class Crew
     private readonly string? _firstLane;
     private readonly JsonObject _keys;
 
-    public Crew(Workload workload, Random random, JobQueue queue, string name, string? lane, ConsumerPolicies policies, bool mayNameBox)
+    public Crew(Workload workload, Random random, JobQueue queue, string name, string? lane, ConsumerPolicies policies, bool hasBox)
     {
         (_queue, Name, _firstLane, Lane) = (queue, name, lane, lane);
         Arrivals = workload.Ledger.Open("job consumer", $"{JobQueue.Name}.{name}", queue.Account, Promise.AtLeastOnce);
         AckWait = random.Seconds(1.5, 8);
         var policy = policies.Of(name);
-        var own = policy is null ? policies.DrawKeys(random, mayNameBox && random.Chance(0.9)) : [];
+        var own = policy is null ? policies.DrawKeys(random, hasBox && random.Chance(0.9)) : [];
         if (policy is not null && random.Chance(0.25))
         {
             own = random.Pick<JsonObject>(new() { [OrderBy] = "off" }, new() { [DeadLetters] = "" }, new() { [OrderBy] = random.Pick(Orders) });
         }
 
         _keys = new JsonObject().Merge(policy ?? []).Merge(own);
+        if (!hasBox && HasLetters)
+        {
+            // A policy gives no letters where their stream is missing.
+            _keys.Remove(DeadLetters);
+            _keys.Remove(OnDeadLetter);
+        }
+
         Config = new JsonObject
         {
             ["durable_name"] = name,

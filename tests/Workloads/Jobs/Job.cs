@@ -70,7 +70,10 @@ internal sealed class Handling
     public TimeSpan? LetterSeenAt { get; set; }
 
     /// <summary>When the operator first sent a letter again that was seen.</summary>
-    public TimeSpan? ResentAt { get; set; }
+    public TimeSpan? ResentAt => Resends.Count > 0 ? Resends[0] : null;
+
+    /// <summary>Each time that the operator has sent a letter again that was seen.</summary>
+    public List<TimeSpan> Resends { get; } = [];
 
     /// <summary>Since when its letter may vanish, by a request of the operator.</summary>
     public TimeSpan? LetterRemovableAt { get; set; }

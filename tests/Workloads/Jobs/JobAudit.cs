@@ -13,6 +13,9 @@ internal sealed class JobAudit
 
     private const string BeforeRestore = "given up before a restore of the stream for letters was over";
 
+    /// <summary>A request to send letters again may last this long, and the servers may need as long to see that one of them is back.</summary>
+    private static readonly TimeSpan ResendTime = TimeSpan.FromSeconds(10);
+
     private readonly JobQueue _queue;
     private readonly LetterBox _box;
     private readonly WatchedStream _letterView;
@@ -56,13 +59,10 @@ internal sealed class JobAudit
 
     /// <summary>Whether a job may be gone by a time. A letter has escaped the limits of the queue, and stays safe from them when it is sent again.</summary>
     public bool IsExcused(Crew crew, Job job, TimeSpan by) =>
-        job.RemovableAt <= by || MayHaveLostLetter(crew, job, by) || (!WasResent(crew, job, by) && _queue.MayHaveDropped(job));
+        job.RemovableAt <= by || MayHaveLostLetter(crew, job, by) || (_queue.MayHaveDropped(job) && !IsKeptByLetter(crew, job, by));
 
     /// <summary>Names what a job that is gone had gone through by a time; null for nothing special.</summary>
-    public string? ExplainLoss(Crew crew, Job job, TimeSpan by) =>
-        WasResent(crew, job, by) && _queue.DropsOldJobs ? "after its letter was sent again to a stream that drops old messages"
-        : MeetsRestore(crew, job, by) ? BeforeRestore
-        : null;
+    public string? ExplainLoss(Crew crew, Job job, TimeSpan by) => MeetsRestore(crew, job, by) ? BeforeRestore : null;
 
     /// <summary>The symptoms of all jobs that are not accounted for now.</summary>
     public List<(string Symptom, Crew Crew, Job Job)> FindComplaints(TimeSpan now) =>
@@ -70,7 +70,20 @@ internal sealed class JobAudit
 
     private static string Join(string anomaly, string? circumstance) => circumstance is null ? $"job: {anomaly}" : $"job: {anomaly}, {circumstance}";
 
-    private bool WasResent(Crew crew, Job job, TimeSpan by) => _queue.TeamOf(crew).Exists(one => one.Of(job).ResentAt <= by);
+    private bool IsKeptByLetter(Crew crew, Job job, TimeSpan by) =>
+        _queue.TeamOf(crew).FindAll(one => one.Of(job).ResentAt <= by) is [_, ..] senders && !senders.Exists(one => MayHaveDeletedLetterEarly(one, job));
+
+    /// <summary>
+    /// A letter that was sent again goes at once if the format level cannot be raised, since a server is away. And it goes before its successor is stored,
+    /// if the job is given up again and the stream for letters is full.
+    /// </summary>
+    private bool MayHaveDeletedLetterEarly(Crew crew, Job job)
+    {
+        var handling = crew.Of(job);
+        var mayBeGivenUpAgain = crew.HasMaxDeliver || handling.DeliveredAt.Exists(time => time >= handling.ResentAt);
+        return (_box.WasLimited && mayBeGivenUpAgain)
+            || handling.Resends.Exists(time => _queue.Site.Troubles.AreBetween(time - ResendTime, time + ResendTime));
+    }
 
     private bool MeetsRestore(Crew crew, Job job, TimeSpan by) =>
         _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.HasLetters && one.MayHaveGivenUp(job, absence.Until)));
@@ -84,13 +97,11 @@ internal sealed class JobAudit
         var parked = givenUp.FindAll(job => crew.MayWait && (_letters.Contains((job, crew.Name)) || MayHaveLostLetter(crew, job, now)));
         var putOff = mine.FindAll(job => crew.Of(job) is { IsPutOff: true, Confirmed: null });
         var waits = new Waits(crew, mine, [.. refused, .. parked], putOff);
-        var stop = crew.IsOrdered ? "its key is blocked" : "its consumer stops";
         foreach (var job in FindOpen(crew, now))
         {
             var symptom = !IsStored(crew, job) ? IsExcused(crew, job, now) ? null : Join("lost", ExplainLoss(crew, job, now))
                 : StaysByItself(job) ? null
-                : !waits.Explain(job) ? Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, refused.Count > 0, now))
-                : WaitsForMissingBox(job) ? Join("never delivered", $"{stop} by a policy whose stream for letters the account lacks")
+                : !waits.Explain(job) ? Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, now))
                 : null;
             if (symptom is not null)
             {
@@ -100,23 +111,17 @@ internal sealed class JobAudit
 
         bool StaysByItself(Job job)
         {
-            var hasNoRoomForLetter = refused.Contains(job) && (crew.Of(job).Deliveries > 0 || !_box.IsMissing);
             var hasRunOut = _queue.TeamOf(crew).Exists(one => !one.HasLetters && one.MayHaveRunOut(job));
-            return crew.Of(job).IsPutOff || hasNoRoomForLetter || hasRunOut || MayHaveLostLetter(crew, job, now);
+            return crew.Of(job).IsPutOff || refused.Contains(job) || hasRunOut || MayHaveLostLetter(crew, job, now);
         }
-
-        bool WaitsForMissingBox(Job job) =>
-            _box.IsMissing && (crew.IsOrdered || refused.Count >= MostWaitingLetters) && !new Waits(crew, mine, [], putOff).Explain(job);
     }
 
     /// <summary>Names what may hold up a job for which the manual has no reason to wait.</summary>
-    private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, bool isAnyRefused, TimeSpan now)
+    private string? ExplainStay(Crew crew, Job job, List<Job> mine, List<Job> givenUp, TimeSpan now)
     {
         var isGivenUpAndKept = givenUp.Contains(job) && !_queue.RemovesAcknowledged;
-        var isBehindRefusedLetter = isAnyRefused && new Waits(crew, mine, givenUp, []).Explain(job);
         var isBehindLetterOfRestore = crew.MayWait && new Waits(crew, mine, givenUp.FindAll(other => MeetsRestore(crew, other, now)), []).Explain(job);
         return isGivenUpAndKept && MeetsRestore(crew, job, now) ? BeforeRestore
-            : isBehindRefusedLetter ? "since another letter is refused"
             : isBehindLetterOfRestore ? BeforeRestore
             : null;
     }

@@ -27,7 +27,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
         queue.HasCopies |= isAll || chosen.Count > 0;
         foreach (var (_, job) in chosen)
         {
-            crew.Of(job).ResentAt ??= World.Now;
+            crew.Of(job).Resends.Add(World.Now);
             job.Message.Note(workload.Name, $"sends its letter again to {crew.Name}");
         }
 

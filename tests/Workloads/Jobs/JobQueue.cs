@@ -64,8 +64,6 @@ internal sealed class JobQueue
 
     public bool MayBeFull => Config["discard"] is not null;
 
-    public bool DropsOldJobs => MostKept is not null;
-
     /// <summary>Whether the operator has sent anything again, which may have added messages.</summary>
     public bool HasCopies { get; set; }
 

@@ -36,7 +36,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         var isBoxMissing = _policies.Of(Crew.FirstName)?[ConsumerPolicies.DeadLetters] is not null && Random.Chance(0.25);
         _box = new LetterBox(Random, _site, _policies.BoxName, isBoxMissing);
 
-        // The limit on letters that wait is reached only by many bad jobs, and only where the letters are refused.
+        // Only many bad jobs reach the limit on letters that wait. It stops a consumer whose letters are refused, and none whose policy names no real stream.
         _isFlooded = Random.Chance(_box.IsMissing ? 0.5 : _box.Config["discard"] is null ? 0 : 0.08);
         _queue = new JobQueue(this, Random, _site, account, mayHaveLimits: !_isFlooded);
         _tempers = [.. Enumerable.Repeat(Temper.Good, Random.Pick(4, 12, 30)), Temper.Poison, .. Enum.GetValues<Temper>().Where(_ => Random.Chance(0.5))];
@@ -93,7 +93,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
 
     private async Task<Crew> AddCrewAsync(Random random, string name, string? lane)
     {
-        var crew = new Crew(this, random, _queue, name, lane, _policies, mayNameBox: !_box.IsMissing);
+        var crew = new Crew(this, random, _queue, name, lane, _policies, hasBox: !_box.IsMissing);
         _queue.Crews.Add(crew);
         _queue.Jobs.ToList().ForEach(crew.Invite);
         Tell($"has the consumer {crew.Config.ToJsonString()}");

@@ -48,6 +48,8 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>The connection stands for the other side's clients, so that none of them can pose as a client of another account.</summary>
     public override ClientDetails? Details => Describe();
 
+    public override UserPermissions? Granted => Terms.Received;
+
     internal override string? RemoteName => Terms.ServerName;
 
     /// <summary>Sets the user that the other server has logged in as; null for none.</summary>

@@ -14,7 +14,9 @@ internal sealed class FakeMessageAdministration : IMessageAdministration
 
     public Task<string?> FindChannelAsync(string stream) => Task.FromResult(stream == Channel ? Channel : null);
 
-    public Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped) =>
+    public Task<IReadOnlyCollection<ulong>> FindResentLettersAsync(string stream, string consumer) => throw new NotSupportedException();
+
+    public Task<LetterSettlement> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped, bool mayDelete) =>
         throw new NotSupportedException();
 
     public Task<MessagePage?> ReadAsync(string channel, MessageSelection selection)

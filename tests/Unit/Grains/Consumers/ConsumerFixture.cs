@@ -113,6 +113,15 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         return await published;
     }
 
+    async Task IPublishPort.DeleteAsync(ChannelName channel, ulong sequence, long timestamp)
+    {
+        var target = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
+        if (MessageLookup.Read(target, sequence) is { } message && message.Timestamp == timestamp)
+        {
+            await target.RemoveAsync(stream => stream.Remove(message.EncodeSubject(), sequence) ? 1UL : 0);
+        }
+    }
+
     /// <summary>Takes a message out: as "deleted" one, "purged" with its subject, or "trimmed" with all before it, as limits do it.</summary>
     public async Task RemoveAsync(ulong sequence, string how)
     {

@@ -37,6 +37,8 @@ public sealed class DeadLettersTests : IAsyncDisposable, IPublishPort
         _store.Dispose();
     }
 
+    Task IPublishPort.DeleteAsync(ChannelName channel, ulong sequence, long timestamp) => throw new NotSupportedException("No letter is sent again here.");
+
     Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch)
     {
         Assert.Equal("dead", channel.Value);

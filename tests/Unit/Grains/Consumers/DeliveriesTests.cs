@@ -123,5 +123,7 @@ public sealed class DeliveriesTests : IAsyncDisposable
     private sealed class NoChannels : IPublishPort
     {
         public Task<PublishResult> PublishAsync(ChannelName channel, BatchBytes batch) => throw new NotSupportedException();
+
+        public Task DeleteAsync(ChannelName channel, ulong sequence, long timestamp) => throw new NotSupportedException();
     }
 }

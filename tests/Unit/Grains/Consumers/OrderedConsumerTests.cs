@@ -181,9 +181,58 @@ public sealed class OrderedConsumerTests
         await TerminateAsync(fixture, consumer, 1);
 
         var letters = new ConsumerDeadLetters(fixture.Channel, fixture, static _ => null);
-        var refusal = await letters.ResendAsync(consumer.Settings with { Filters = [filter] }, MessageLookup.Read(dead, 1)!);
+        var (_, refusal) = await letters.ResendAsync(consumer.Settings with { Filters = [filter] }, MessageLookup.Read(dead, 1)!, static _ => true);
         Assert.Contains(reason, refusal, StringComparison.Ordinal);
         Assert.Equal(2UL, fixture.Channel.LastSequence);
+    }
+
+    [Fact]
+    public async Task LetterThatIsSentAgain_StaysUntilItsAck_AlsoUnderANewLeader()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await CreateDeadAsync(fixture);
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+
+        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
+        Assert.True(change.DeletesLetter);
+        await ReceiveAsync(fixture, 1, 1);
+        consumer = await LeadAsync(fixture);
+        Assert.Equal(1UL, Assert.Single((await consumer.InspectAsync()).DeadLetters!.ResentLetters!));
+        Assert.False(dead.IsDeleted(1));
+
+        await AckAsync(consumer, 1);
+        await UntilAsync(fixture, async () => dead.IsDeleted(1) && (await consumer.InspectAsync()).DeadLetters!.ResentLetters is null);
+    }
+
+    [Fact]
+    public async Task StreamForLetters_CannotChangeWhileAKeyWaitsForOne()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        var dead = await CreateDeadAsync(fixture);
+        var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+
+        var refused = await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update);
+        Assert.Equal(ConsumerOutcome.Unavailable, refused.Outcome);
+        Assert.Contains("in the stream DEAD", refused.Reason, StringComparison.Ordinal);
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: true);
+        Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update)).Outcome);
+    }
+
+    [Theory]
+    [InlineData("Nats-Msg-Id: order-7\r\n", "order-7")]
+    [InlineData("Shop: north\r\n", "of-the-copy")]
+    public void CopyOfALetter_HasTheIdOfItsPublisher_IfThereWasOne(string line, string id)
+    {
+        var letter = new DeadLetterHeaders("S", "c", 1, 1, 1, IsTerminated: true, Detail: null).AddTo(HeaderBlock.Rewrite([], line), "of-the-letter");
+        Assert.Equal(id, HeaderBlock.FindText(DeadLetterHeaders.Remove(letter, "of-the-copy"), "Nats-Msg-Id"u8));
     }
 
     [Fact]

@@ -202,6 +202,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
         public Task<PublishResult> PublishAsync(ChannelName channel, BatchBytes batch) => throw new NotSupportedException();
 
+        public Task DeleteAsync(ChannelName channel, ulong sequence, long timestamp) => throw new NotSupportedException();
+
         public async ValueTask DisposeAsync()
         {
             Deliveries.Dispose();

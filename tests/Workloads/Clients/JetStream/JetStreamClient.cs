@@ -194,9 +194,6 @@ public sealed record StoredMessage(long Sequence, string Subject, Headers Header
 {
     public DateTimeOffset Time { get; init; }
 
-    /// <summary>Whether it is the dead letter of a consumer.</summary>
-    public bool IsLetter => Headers["Nats-Dead-Letter-Consumer"] is not null;
-
     public static StoredMessage Of(JsonNode message) => new(
         (long)message["seq"]!,
         (string)message["subject"]!,

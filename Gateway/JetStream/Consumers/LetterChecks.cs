@@ -1,0 +1,75 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream.Consumers;
+
+/// <summary>Decides whether a consumer may get a stream for its dead letters, from its client or from the operator's policy.</summary>
+internal sealed partial class LetterChecks(StreamRequests streams, ILogger logger)
+{
+    /// <summary>Why a request may not name a stream for letters; null if it may.</summary>
+    /// <param name="name">The stream.</param>
+    /// <param name="rights">The rights of the request's sender; null for all.</param>
+    public async Task<string?> FindObstacleAsync(string name, WriteRights? rights)
+    {
+        // Another account must not even learn which streams there are.
+        if (rights is { IsOfOtherAccount: true })
+        {
+            return $"names the stream {name}, but the request comes from another account";
+        }
+
+        if (await streams.FindAsync(name) is not { } stream)
+        {
+            return $"names the stream {name}, which does not exist";
+        }
+
+        return LetterStreams.FindObstacle(stream) is { } reason ? $"names the stream {name}, which takes no letters: {reason}"
+            : rights?.MayPublishToAny(stream.Subjects) == false ? $"names the stream {name}, to which this user may not publish"
+            : null;
+    }
+
+    /// <summary>
+    /// Takes the policy's stream for letters out of a completed configuration if that stream would refuse them. The client has not asked for letters, and its
+    /// consumer would stop once too many wait. A stream that the consumer has already stays.
+    /// </summary>
+    public async Task<ConsumerConfig> CheckPolicyAsync(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, WriteRights? rights)
+    {
+        // The operator has chosen the stream, so the permissions of a user do not matter.
+        if (!IsChangedByPolicy(requested, completed, current)
+            || await FindObstacleAsync(ConsumerMetadata.DeadLettersOf(completed), rights is { IsOfOtherAccount: true } ? rights : null) is not { } obstacle)
+        {
+            return completed;
+        }
+
+        LogPolicyLeftOut(completed.GivenName, streams.Account.Name, obstacle);
+        return KeepLetters(requested, completed, current);
+    }
+
+    /// <summary>Whether the policy, and not the request, gives a consumer another stream for letters.</summary>
+    public static bool IsChangedByPolicy(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current) =>
+        requested.Metadata?.ContainsKey(ConsumerMetadata.DeadLetters) != true && ConsumerMetadata.DeadLettersOf(completed) is { Length: > 0 } name
+        && name != current?.Metadata?.GetValueOrDefault(ConsumerMetadata.DeadLetters);
+
+    /// <summary>A completed configuration with the stream for letters that the consumer has now, or with none.</summary>
+    public static ConsumerConfig KeepLetters(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current)
+    {
+        var metadata = completed.Metadata!.ToDictionary(StringComparer.Ordinal);
+        if (current is not null && ConsumerMetadata.DeadLettersOf(current) is { Length: > 0 } former)
+        {
+            metadata[ConsumerMetadata.DeadLetters] = former;
+            return completed with { Metadata = metadata };
+        }
+
+        metadata.Remove(ConsumerMetadata.DeadLetters);
+        if (requested.Metadata?.ContainsKey(ConsumerMetadata.OnDeadLetter) != true)
+        {
+            metadata.Remove(ConsumerMetadata.OnDeadLetter);
+        }
+
+        return completed with { Metadata = metadata };
+    }
+
+    [LoggerMessage(3209, LogLevel.Warning, "Consumer {Consumer} in account {Account} does not get dead_letters from its policy, which {Obstacle}")]
+    private partial void LogPolicyLeftOut(string? consumer, string account, string obstacle);
+}

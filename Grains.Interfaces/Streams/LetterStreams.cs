@@ -1,0 +1,24 @@
+using Bayou.Grains.Interfaces.Identity;
+
+namespace Bayou.Grains.Interfaces.Streams;
+
+/// <summary>Says which streams take dead letters. The same rule holds when a consumer names a stream, and for each letter.</summary>
+public static class LetterStreams
+{
+    /// <summary>Why a stream takes no letters, whatever its phase and its room; null if it does.</summary>
+    public static string? FindObstacle(StreamSettings? stream) => stream switch
+    {
+        null => "there is no such stream",
+        _ when ChannelKey.Parse(stream.Name).Name.StartsWith('$') => "it belongs to the server",
+        _ when Array.Exists(stream.Subjects, IsOfBucket) => "it is a bucket",
+        { Mirror: not null } => "it is a mirror",
+        { IsCounter: true } => "it holds counters",
+        { IsSealed: true } => "it is sealed",
+        { Retention: StreamRetention.Interest } => "it has interest retention, and would drop what no consumer wants",
+        { DuplicateWindow.Ticks: <= 0 } => "it has no duplicate window",
+        _ => null,
+    };
+
+    private static bool IsOfBucket(string subject) =>
+        subject.StartsWith("$KV.", StringComparison.Ordinal) || subject.StartsWith("$O.", StringComparison.Ordinal);
+}
