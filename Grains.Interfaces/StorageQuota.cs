@@ -8,6 +8,9 @@ public sealed record StorageQuota
     /// <summary>Bytes of the account's messages, counting every replica; for a tier, counting one replica.</summary>
     public long? MaxBytes { get; init; }
 
+    /// <summary>The largest <c>max_bytes</c> of a stream.</summary>
+    public long? MaxStreamBytes { get; init; }
+
     /// <summary>Channels of NATS Streaming and streams of JetStream together.</summary>
     public int? MaxChannels { get; init; }
 
@@ -22,6 +25,22 @@ public sealed record StorageQuota
 
     /// <summary>Whether a usage counts against <see cref="MaxBytes"/>, for a channel with so many replicas.</summary>
     public bool Covers(AccountUsage usage, int replicas) => (!IsOfTier || usage.Replicas == replicas) && (IsOfMemory ?? usage.IsInMemory) == usage.IsInMemory;
+
+    /// <summary>Bytes that <see cref="MaxBytes"/> leaves for each replica of a new stream; <see cref="long.MaxValue"/> for no limit.</summary>
+    /// <param name="usages">The account's current usage.</param>
+    /// <param name="replicas">Number of replicas of the new stream.</param>
+    /// <param name="taken">Picks the bytes that count: those that are stored, or those that limits reserve.</param>
+    public long RoomBeside(IEnumerable<AccountUsage> usages, int replicas, Func<AccountUsage, long> taken)
+    {
+        if (MaxBytes is not { } max)
+        {
+            return long.MaxValue;
+        }
+
+        var sum = usages.Where(usage => Covers(usage, replicas))
+            .Aggregate(Int128.Zero, (before, usage) => before + ((Int128)taken(usage) * (IsOfTier ? 1 : usage.Replicas)));
+        return (long)Int128.Clamp(max - sum, 0, long.MaxValue) / (IsOfTier ? 1 : Math.Max(1, replicas));
+    }
 
     /// <summary>Bytes that may still be stored; null for no limit.</summary>
     /// <param name="replicas">Number of replicas of the channel that would store the bytes.</param>

@@ -26,6 +26,18 @@ public static class Checksum
         return ~Append(crc, bytes);
     }
 
+    /// <summary>
+    /// A message's share of a digest, from its place and the checksum of its content. Shares are added up, so the borders of batches do not matter. Backups
+    /// store such sums, so this never changes.
+    /// </summary>
+    public static ulong OfMessage(ulong sequence, long timestamp, uint content)
+    {
+        return Mix(Mix(Mix(sequence) + (ulong)timestamp) + content);
+
+        // The odd number is 2^64 divided by the golden ratio.
+        static ulong Mix(ulong value) => (value ^ (value >> 29)) * 0x9E3779B97F4A7C15;
+    }
+
     private static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
         if (BitConverter.IsLittleEndian)

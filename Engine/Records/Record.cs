@@ -24,6 +24,9 @@ public readonly ref struct Record
     /// <summary>Unix time in nanoseconds at which the leader accepted the batch.</summary>
     public long Timestamp { get; }
 
+    /// <summary>The CRC-32C of its subject, reply, id, headers and payload, as they are stored.</summary>
+    public uint Crc => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[RecordCrcOffset..]);
+
     public bool IsSkipped => _bytes[RecordFlagsOffset] == SkippedMark;
 
     /// <summary>The subject that the message was published on; empty means the channel's own name.</summary>

@@ -32,13 +32,23 @@ public sealed class LoadComparison
     public void Note(string difference) => _differences.Add(difference);
 
     /// <summary>Compares the stream while the only limits in force are those of each subject, or those that the server gives a channel.</summary>
-    public void CompareLoaded(StreamSettings stream, LoadEnd end, StreamStats held)
+    /// <param name="stream">The settings from the backup.</param>
+    /// <param name="end">The state from the backup.</param>
+    /// <param name="held">The loaded stream.</param>
+    /// <param name="digest">The messages that were read back from it before that; null if they could not be.</param>
+    public void CompareLoaded(StreamSettings stream, LoadEnd end, StreamStats held, LoadDigest? digest = null)
     {
         var mayDrop = !stream.IsCapturing || stream.MaxMessagesPerSubject > 0;
         if (held.LastSequence > end.LastSequence || held.Messages > _givenCount || (held.Messages < _givenCount && !mayDrop))
         {
             throw new InvalidDataException(
                 $"it holds {held.Messages} messages up to {held.LastSequence}, and its backup has {_givenCount} up to {end.LastSequence}");
+        }
+
+        // Where those limits have dropped some messages, the digests cannot be equal.
+        if (held.Messages == _givenCount && digest is { IsEqual: false })
+        {
+            throw new InvalidDataException("the messages that it holds are not those of its backup, since their digest differs");
         }
 
         if (end.Messages is { } claimed && claimed > _givenCount)
@@ -64,8 +74,8 @@ public sealed class LoadComparison
     /// <summary>Makes sure that <c>max_bytes</c> drops no message because the messages have grown on their way in, as they do under a new key.</summary>
     /// <param name="stream">The settings from the backup.</param>
     /// <param name="held">The loaded stream.</param>
-    /// <param name="mayRaise">Whether to return settings with a higher limit, instead of refusing.</param>
-    public StreamSettings MakeRoom(StreamSettings stream, StreamStats held, bool mayRaise)
+    /// <param name="largestLimit">Up to this value it returns settings with a higher limit, instead of refusing; null for never.</param>
+    public StreamSettings MakeRoom(StreamSettings stream, StreamStats held, long? largestLimit)
     {
         if (stream is not { IsCapturing: true, MaxBytes: > 0, DiscardsNew: false } || held.Bytes <= Math.Max((ulong)stream.MaxBytes, _givenBytes))
         {
@@ -73,12 +83,13 @@ public sealed class LoadComparison
         }
 
         var growth = $"messages take {held.Bytes} bytes here and {_givenBytes} in the backup";
-        if (!mayRaise)
+        if (held.Bytes > (ulong)(largestLimit ?? 0))
         {
-            throw new InvalidDataException($"its {growth}, so it would drop the oldest. Restore it with a max_bytes of {held.Bytes} or more");
+            var advice = largestLimit is null ? "Restore it with" : "Raise the limits of its account, so that they allow";
+            throw new InvalidDataException($"its {growth}, so it would drop the oldest. {advice} a max_bytes of {held.Bytes} or more");
         }
 
-        Note($"Its {growth}, so its max_bytes is raised from {stream.MaxBytes} to {held.Bytes}, whatever the limits of its account.");
+        Note($"Its {growth}, so its max_bytes is raised from {stream.MaxBytes} to {held.Bytes}.");
         var config = JsonNode.Parse(stream.Config)!;
         config["max_bytes"] = held.Bytes;
         return stream with { MaxBytes = (long)held.Bytes, Config = Encoding.UTF8.GetBytes(config.ToJsonString()) };

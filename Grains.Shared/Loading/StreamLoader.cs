@@ -1,7 +1,9 @@
+using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 
 namespace Bayou.Grains.Shared.Loading;
 
@@ -14,36 +16,46 @@ namespace Bayou.Grains.Shared.Loading;
 /// <param name="grains">Finds the stream's leader.</param>
 /// <param name="time">Times the retries.</param>
 /// <param name="settings">The settings that the stream is to have in the end.</param>
+/// <param name="encryption">Opens messages, to compare them.</param>
 /// <param name="seal">Prepares a message for this cluster's key.</param>
-public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeProvider time, StreamSettings settings, Func<StoredMessage, StoredMessage> seal)
+public sealed class StreamLoader(
+    ILoadTarget target, IGrainFactory grains, TimeProvider time, StreamSettings settings, RecordEncryption encryption, Func<StoredMessage, StoredMessage> seal)
 {
     /// <summary>Bytes of messages to store in one call.</summary>
     private const int PartBytes = 512 * 1024;
 
     private readonly LoaderMark _mark = new();
     private readonly StandIns _standIns = new();
+    private readonly LoadDigest _digest = new(encryption, hasSubjects: settings.IsCapturing);
     private StreamSettings _wanted = settings with { FirstSequence = 0, Version = 0 };
 
     /// <summary>0 if an older server has created the stream, and has not named its group.</summary>
     private ulong _group;
     private ulong _last;
+    private long? _largestLimit;
 
     /// <summary>Whether the stream is this loader's alone, so that deleting it loses nothing that a client was promised.</summary>
     private bool _mayDelete;
-
-    /// <summary>Whether <c>max_bytes</c> is raised for messages that have grown. Otherwise the restore is refused, and names the limit needed.</summary>
-    public bool MayRaiseLimit { get; init; }
 
     /// <summary>How the stream compares with its backup; complete once it is open.</summary>
     public LoadComparison Comparison { get; } = new();
 
     /// <summary>Creates the closed stream, unless its name, its subjects or a limit of its account stand in the way.</summary>
-    public async Task<StreamChange> BeginAsync()
+    /// <param name="bytes">The bytes that the messages of the backup count.</param>
+    /// <param name="room">The room for them.</param>
+    public async Task<StreamChange> BeginAsync(long bytes, LoadRoom room)
     {
         if (_wanted.IsCapturing && await target.CheckNewAsync(_wanted) is { Outcome: not StreamOutcome.Done } refused)
         {
             return refused;
         }
+
+        if (bytes > room.Bytes)
+        {
+            throw new InvalidDataException($"its messages take {bytes} bytes, and its account has room for {room.Bytes}");
+        }
+
+        _largestLimit = room.LargestLimit;
 
         // A call that was repeated finds its own stream, and one that succeeds may have lost a race for the name.
         var created = await target.CreateAsync(_mark.PutOn(_wanted.ForRestore()));
@@ -78,6 +90,12 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
         foreach (var message in _standIns.Mix(messages.Select(Comparison.Count), gone))
         {
             part.Add(seal(message));
+            _digest.Advance(message.Timestamp);
+            if (message.Subject != _standIns.Subject)
+            {
+                _digest.AddGiven(message, part[^1].Headers);
+            }
+
             bytes += message.Subject.Length + message.Headers.Length + message.Payload.Length + 64;
             if (bytes >= PartBytes)
             {
@@ -102,9 +120,10 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
     public async Task<StreamChange> OpenAsync(LoadEnd end)
     {
         await RemoveStandInsAsync(end);
+        var digest = await ReadBackAsync();
         var held = await InspectAsync(new StreamQuestion(WantsMemory: end.Sources.Length > 0));
-        Comparison.CompareLoaded(_wanted, end, held);
-        _wanted = Comparison.MakeRoom(_wanted, held, MayRaiseLimit);
+        Comparison.CompareLoaded(_wanted, end, held, digest);
+        _wanted = Comparison.MakeRoom(_wanted, held, _largestLimit);
         await PutSourcesAsync(end.Sources, held);
 
         // A stream may keep only the messages that a consumer has yet to read, so all consumers are there before it begins to drop any.
@@ -175,6 +194,49 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
         {
             await CallAsync(leader => leader.PurgeAsync(new StreamPurge(_standIns.Subject), _group));
         }
+    }
+
+    /// <summary>Reads all that the leader has stored; null if an older server has not named the group, which such reads need.</summary>
+    private async Task<LoadDigest?> ReadBackAsync()
+    {
+        if (_group == 0)
+        {
+            return null;
+        }
+
+        var (standIn, next) = (Encoding.UTF8.GetBytes(_standIns.Subject), 1UL);
+        var readNext = () => grains.GetChannel(_wanted.Channel).ReadMessagesAsync(_group, next, _last);
+        while (next <= _last && await LeaderCalls.RetryAsync(time, readNext) is { Bytes.Length: > 0 } read)
+        {
+            next = AddStored(read.Bytes, next, standIn);
+        }
+
+        return _digest;
+    }
+
+    /// <summary>Adds batches to the digest from a sequence on, and returns the sequence after them. A compaction may have moved their borders.</summary>
+    private ulong AddStored(ReadOnlyMemory<byte> batches, ulong next, byte[] standIn)
+    {
+        while (!batches.IsEmpty)
+        {
+            if (RecordBatch.TryRead(batches, out var batch) != RecordBatchError.None || batch.LastSequence < next)
+            {
+                throw new InvalidDataException($"its messages from {next} on cannot be read back");
+            }
+
+            foreach (var record in batch)
+            {
+                if (record.Sequence >= next && !record.IsSkipped && !record.Subject.SequenceEqual(standIn))
+                {
+                    _digest.AddStored(record);
+                }
+            }
+
+            next = batch.LastSequence + 1;
+            batches = batches[batch.Bytes.Length..];
+        }
+
+        return next;
     }
 
     private async Task PutSourcesAsync(SourceOffset[] sources, StreamStats held)

@@ -48,6 +48,9 @@ public sealed class BackupReader
 
     internal BackupHead Head => _head;
 
+    /// <summary>The digest of the channel whose state was read last.</summary>
+    internal ulong LastDigest { get; private set; }
+
     /// <summary>Keys of the wildcard durables.</summary>
     internal IEnumerable<string> WildcardDurables => _head.WildcardDurables;
 
@@ -87,6 +90,7 @@ public sealed class BackupReader
                     _found.Add(BackupRemarks.Lacking(state.Name, lacking));
                 }
 
+                LastDigest = _order.Digest;
                 (_order, _channels, _messages) = (null, _channels + 1, _messages + state.MessageCount);
                 return (part, body);
             case BackupPart.End when _order is null:
@@ -123,7 +127,7 @@ public sealed class BackupReader
 
     private byte[] ReadBytes(int count)
     {
-        var bytes = new byte[count];
+        var bytes = GC.AllocateUninitializedArray<byte>(count);
         var read = _source.ReadAtLeast(bytes, count, throwOnEndOfStream: false);
         _offset += read;
         return read == count ? bytes : throw new IOException($"The backup ends after {_offset} bytes, and is not complete.");

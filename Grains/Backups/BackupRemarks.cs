@@ -7,8 +7,11 @@ internal static class BackupRemarks
 {
     private const string MayLack = "so a message that moved between streams meanwhile may be missing";
 
-    /// <summary>No fault, since every stream is saved, and servers that are far apart could never make a better backup.</summary>
-    public static Remark NoMoment => new() { Text = $"The servers did not all pause in time. Each stream is of its own time, {MayLack}." };
+    public static Remark NoMoment => new()
+    {
+        Text = $"The servers did not all pause in time. Each stream is of its own time, {MayLack}.",
+        IsFault = true,
+    };
 
     /// <summary>No fault, since the backup is as good as all that this server could make.</summary>
     public static Remark OlderServer(string? name) => new()
@@ -42,5 +45,5 @@ internal static class BackupRemarks
 
 /// <summary>A sentence about what a backup lacks.</summary>
 /// <param name="Text">The sentence.</param>
-/// <param name="IsFault">Whether the command that makes the backup ends with an error for it. Any other says that it is not one moment.</param>
+/// <param name="IsFault">Whether the command that makes the backup ends with an error for it. Any other names a server of an older version.</param>
 public sealed record BackupRemark(string Text, bool IsFault);

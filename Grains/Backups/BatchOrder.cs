@@ -5,7 +5,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Records;
-using Bayou.Records.Encryption;
+using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
@@ -18,7 +18,6 @@ namespace Bayou.Grains.Backups;
 internal sealed class BatchOrder(string channel)
 {
     private readonly List<SequenceRange> _runs = [];
-    private readonly List<SequenceRange> _empty = [];
 
     /// <summary>A channel of NATS Streaming that was imported counts its placeholders as messages, so only those of streams show a loss.</summary>
     private readonly bool _isStream = StreamChannels.IsStream(channel);
@@ -26,8 +25,8 @@ internal sealed class BatchOrder(string channel)
     /// <summary>The sequences that have come so far, in ascending order.</summary>
     public IReadOnlyList<SequenceRange> Runs => _runs;
 
-    /// <summary>Those of the <see cref="Runs"/> that came without a message: in a gap, or as a placeholder.</summary>
-    public IReadOnlyList<SequenceRange> EmptyRuns => _empty;
+    /// <summary>Those of the <see cref="Runs"/> that came without a message: in a gap, or as a placeholder. A bucket has millions, so this is a set.</summary>
+    public SequenceSet Empty { get; private set; } = new();
 
     /// <summary>The sequence after the last one that has come.</summary>
     public ulong Next => _runs.Count == 0 ? 1 : _runs[^1].Last + 1;
@@ -36,22 +35,18 @@ internal sealed class BatchOrder(string channel)
     public ulong Digest { get; private set; }
 
     /// <summary>
-    /// Sums up the sequence, time, subject and plain length of each message, so neither batch borders nor keys change it. The contents have their own
-    /// checksums. A hash of them would need the key, and would let anyone with an encrypted backup test a guess. Backups store the result, so it never changes.
+    /// Sums up the sequence, time and stored content of each message, so it needs no key. A digest of decrypted contents would let anyone with an encrypted
+    /// backup test a guess. The batch must be sound, since each record's own checksum stands for its content.
     /// </summary>
     public static ulong DigestOf(in RecordBatch batch)
     {
         var digest = 0UL;
         foreach (var record in batch)
         {
-            var length = record.Payload.Length - (record.IsEncrypted ? PayloadCipher.OverheadBytes : 0);
-            digest += Mix(Mix(Mix(record.Sequence) + (ulong)record.Timestamp) + (((ulong)Checksum.Crc32C(record.Subject) << 32) | (uint)length));
+            digest += record.IsSkipped ? 0 : Checksum.OfMessage(record.Sequence, record.Timestamp, record.Crc);
         }
 
         return digest;
-
-        // The odd number is 2^64 divided by the golden ratio.
-        static ulong Mix(ulong value) => (value ^ (value >> 29)) * 0x9E3779B97F4A7C15;
     }
 
     /// <summary>Takes the next batches, and returns them without the sequences that came before or lie beyond <paramref name="last"/>.</summary>
@@ -93,12 +88,12 @@ internal sealed class BatchOrder(string channel)
     }
 
     /// <summary>Notes batches that are known to be sound, by their sequences and their digest.</summary>
-    public void Note(IEnumerable<SequenceRange> runs, ulong digest, IEnumerable<SequenceRange>? emptyRuns = null)
+    public void Note(IEnumerable<SequenceRange> runs, ulong digest, SequenceSet? empty = null)
     {
         Digest += digest;
-        foreach (var run in emptyRuns ?? [])
+        foreach (var (first, last) in empty?.Ranges() ?? [])
         {
-            Add(_empty, new SequenceRange(Math.Max(run.First, Next), run.Last));
+            AddEmpty(Math.Max(first, Next), last);
         }
 
         foreach (var run in runs)
@@ -121,10 +116,11 @@ internal sealed class BatchOrder(string channel)
     }
 
     /// <summary>How many of the messages that a state counts have come empty, since they were removed between the reading of the state and their own.</summary>
-    public ulong CountEmpty(ChannelStateMachine state) => _empty.Aggregate(0UL, (count, run) => count + state.CountMessages(run.First, run.Last));
+    public ulong CountEmpty(ChannelStateMachine state) =>
+        Empty.Ranges().Aggregate(0UL, (count, run) => count + state.CountMessages(run.First, run.Last));
 
     /// <summary>Makes <see cref="CountEmpty"/> count only what comes from now on.</summary>
-    public void ForgetEmpty() => _empty.Clear();
+    public void ForgetEmpty() => Empty = new SequenceSet();
 
     /// <summary>The state as a backup has it: followed by the digest.</summary>
     public byte[] Seal(ReadOnlySpan<byte> state) => [.. state, .. new SavedDigest { Digest = Digest }.ToByteArray()];
@@ -144,31 +140,36 @@ internal sealed class BatchOrder(string channel)
             : state;
     }
 
-    private static void Add(List<SequenceRange> runs, SequenceRange run)
+    private void Note(SequenceRange run)
     {
-        var next = runs.Count == 0 ? 1 : runs[^1].Last + 1;
-        if (run.First > run.Last || run.Last < next)
+        if (run.First > run.Last || run.Last < Next)
         {
             return;
         }
 
-        if (runs.Count > 0 && run.First <= next)
+        if (_runs.Count > 0 && run.First <= Next)
         {
-            runs[^1] = new SequenceRange(runs[^1].First, run.Last);
+            _runs[^1] = new SequenceRange(_runs[^1].First, run.Last);
         }
         else
         {
-            runs.Add(run);
+            _runs.Add(run);
         }
     }
 
-    private void Note(SequenceRange run) => Add(_runs, run);
+    private void AddEmpty(ulong first, ulong last)
+    {
+        if (first <= last)
+        {
+            Empty.Add(first, last);
+        }
+    }
 
     private void NoteEmpty(in RecordBatch batch, SequenceRange wanted)
     {
         if (batch.IsGap)
         {
-            Add(_empty, wanted);
+            AddEmpty(wanted.First, wanted.Last);
             return;
         }
 
@@ -176,7 +177,7 @@ internal sealed class BatchOrder(string channel)
         {
             if (_isStream && record.IsSkipped && record.Sequence >= wanted.First && record.Sequence <= wanted.Last)
             {
-                Add(_empty, new SequenceRange(record.Sequence, record.Sequence));
+                Empty.Add(record.Sequence, record.Sequence);
             }
         }
     }
@@ -185,7 +186,7 @@ internal sealed class BatchOrder(string channel)
     {
         var error = RecordBatch.TryRead(bytes, out var batch);
         error = error == RecordBatchError.None ? batch.Verify() : error;
-        return error == RecordBatchError.None && batch is { Count: > 0, BaseSequence: > 0 }
+        return error == RecordBatchError.None && batch is { Count: > 0, BaseSequence: > 0 and < ulong.MaxValue - int.MaxValue }
             ? batch
             : throw new IOException($"The backup has damaged messages of {new ChannelName(channel).Described} after sequence {Next - 1}.");
     }

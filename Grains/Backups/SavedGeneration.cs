@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Storage;
+using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
@@ -83,7 +84,7 @@ public sealed class SavedGeneration
                 var path = BackupRepository.PathOf(piece);
                 var result = results[path] = results.GetValueOrDefault(path) ?? await CheckAsync(channel, piece);
                 faults.AddRange(result.Fault is null ? [] : [result.Fault]);
-                order.Note(result.Runs, result.Digest, result.EmptyRuns);
+                order.Note(result.Runs, result.Digest, result.Empty);
             }
 
             try
@@ -144,18 +145,18 @@ public sealed class SavedGeneration
         {
             var order = new BatchOrder(channel.Name);
             order.Take(await _read(channel, piece));
-            return new CheckedPiece(order.Runs, order.EmptyRuns, order.Digest, Fault: null);
+            return new CheckedPiece(order.Runs, order.Empty, order.Digest, Fault: null);
         }
         catch (IOException exception) when (exception is not BackupNotReadException)
         {
-            return new CheckedPiece([], [], Digest: 0, exception.Message);
+            return new CheckedPiece([], Empty: null, Digest: 0, exception.Message);
         }
     }
 }
 
 /// <summary>The result of reading a piece of messages.</summary>
 /// <param name="Runs">Its sequences.</param>
-/// <param name="EmptyRuns">Those of them that have no message.</param>
+/// <param name="Empty">Those of them that have no message.</param>
 /// <param name="Digest">Its share of the channel's digest.</param>
 /// <param name="Fault">Why it cannot be used; null if it is sound.</param>
-public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, IReadOnlyList<SequenceRange> EmptyRuns, ulong Digest, string? Fault);
+public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, SequenceSet? Empty, ulong Digest, string? Fault);

@@ -58,8 +58,8 @@ internal sealed partial class QuotaTrackers(
 
     public void Dispose() => _timer?.Dispose();
 
-    /// <summary>This cluster is asked last, since what is stored here between its answer and the renewal is not counted.</summary>
-    private async Task<AccountUsage[]> SumAsync(string account) =>
+    /// <summary>The usage in all clusters. This one is asked last, since what is stored here between its answer and the renewal is not counted.</summary>
+    public async Task<AccountUsage[]> SumAsync(string account) =>
     [
         .. Remote() is { } remote ? await remote.SumElsewhereAsync(account) : [],
         .. await grains().GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account),

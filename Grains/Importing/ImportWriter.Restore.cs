@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
@@ -10,6 +11,7 @@ using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Sessions;
 using Bayou.Grains.Streams;
 using Bayou.Records;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Importing;
 
@@ -75,14 +77,27 @@ public sealed partial class ImportWriter
         var group = Create(command);
         var log = _store.OpenLog(group);
         var index = FoundingIndex;
+        var run = new List<RecordBatch>();
         var part = backup.Read();
         for (; part.Part == BackupPart.Messages; part = backup.Read())
         {
             foreach (var batch in StoredBatches.In(part.Body))
             {
-                Fill(batch.BaseSequence, batch.Timestamp);
-                _store.Import(group, batch, ++index);
+                if (run.Count == 0 || run[^1].LastSequence + 1 != batch.BaseSequence)
+                {
+                    WriteRun();
+                    Fill(batch.BaseSequence, batch.Timestamp);
+                }
+
+                run.Add(batch);
             }
+
+            WriteRun();
+        }
+
+        if (DigestOf(log) != backup.LastDigest)
+        {
+            throw new IOException($"The new store has other messages of {new ChannelName(name).Described} than the backup: their digest differs.");
         }
 
         var machine = ChannelStateMachine.Restore(part.Body.Span);
@@ -124,6 +139,16 @@ public sealed partial class ImportWriter
 
         Keep(group, index, machine);
 
+        void WriteRun()
+        {
+            if (run.Count > 0)
+            {
+                _store.Import(group, CollectionsMarshal.AsSpan(run), index + 1);
+                index += (ulong)run.Count;
+                run.Clear();
+            }
+        }
+
         // Placeholders stand in for messages deleted from the middle of a channel, so that the other messages keep their sequences.
         void Fill(ulong next, long timestamp)
         {
@@ -140,6 +165,20 @@ public sealed partial class ImportWriter
                 _store.Import(group, filler, ++index);
             }
         }
+    }
+
+    /// <summary>Reads all messages of a channel back from the new store.</summary>
+    private static ulong DigestOf(IChannelLog log)
+    {
+        var digest = 0UL;
+        using var reader = log.OpenReader();
+        reader.Seek(1);
+        while (reader.TryRead(out var batch))
+        {
+            digest += BatchOrder.DigestOf(batch);
+        }
+
+        return digest;
     }
 
     /// <summary>

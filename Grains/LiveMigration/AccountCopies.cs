@@ -69,6 +69,11 @@ internal sealed partial class AccountCopies(
         }
     }
 
+    /// <summary>Deletes a copy by its group, since a client may make a stream of that name meanwhile. False if it is gone or finished.</summary>
+    internal static async Task<bool> DeleteCopyAsync(IStreamsGrain streams, StreamSettings copy) =>
+        await streams.FindAsync(copy.Name, withGroup: true) is { Phase: StreamPhase.Migrating, Group: > 0 } found && found.Created == copy.Created
+        && (await streams.DeleteAsync(copy.Name, found.Group)).Outcome == StreamOutcome.Done;
+
     [LoggerMessage(2421, LogLevel.Warning, "Mirror of {What} failed, retrying: {Trouble}")]
     internal static partial void LogTrouble(ILogger logger, string what, string trouble);
 
@@ -149,11 +154,9 @@ internal sealed partial class AccountCopies(
     /// <summary>Deletes a copy if the other server confirms that its stream is gone, and if it has not been finished meanwhile.</summary>
     private async Task DeleteAsync(StreamSettings copy, CancellationToken end)
     {
-        var streams = grains.GetGrain<IStreamsGrain>(0);
         if ((await there.FindAsync(ChannelKey.Parse(copy.Name).Name, end))?.Created != copy.Created
-            && await streams.FindAsync(copy.Name) is { Phase: StreamPhase.Migrating })
+            && await DeleteCopyAsync(grains.GetGrain<IStreamsGrain>(0), copy))
         {
-            await streams.DeleteAsync(copy.Name);
             LogDeleted(logger, copy.Name);
         }
     }

@@ -97,7 +97,7 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
     {
         var stream = command.Stream;
         var channel = stream.Channel.Length > 0 ? stream.Channel : StreamChannels.ChannelOf(stream.Name);
-        if (!_channels.TryGetValue(channel, out var placement))
+        if (!_channels.TryGetValue(channel, out var placement) || (command.Group != 0 && command.Group != placement.Group.Value))
         {
             return MetadataResult.Refused(StreamOutcome.NotFound, stream.Name);
         }

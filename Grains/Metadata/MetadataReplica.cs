@@ -150,8 +150,9 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
 
     /// <summary>
     /// Changes a stream's settings, including its number of replicas. Needs <see cref="FormatLevels.Resizing"/>. The leading silo keeps its replica.
+    /// A group other than 0 needs <see cref="FormatLevels.UpdatesByGroup"/>, and spares any other stream of that name.
     /// </summary>
-    internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader) =>
+    internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader, ulong group = 0) =>
         ProposeAsync(new MetadataCommand
         {
             UpdateStream = new UpdateStream
@@ -159,6 +160,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
                 Stream = StreamCodec.ToRecord(stream),
                 Replicas = stream.Replicas,
                 Leader = leader.Value,
+                Group = group,
                 Absent = { Avoided() },
             },
         });

@@ -47,6 +47,8 @@ public sealed class GrainMetrics
             "bayou.streaming.messages.skipped", () => host.Registry.Events.SetAsideCount, "{message}",
             "Messages that a mirror, a source, a schedule or republishing could not store or publish, and has passed over.");
         meter.CreateObservableGauge("bayou.backup.age", MeasureBackupAge, "s", "Time since the last good backup of everything began; since 1970 without one.");
+        meter.CreateObservableGauge(
+            "bayou.backup.pause.max", () => host.Pins.LongestWait.TotalSeconds, "s", "Longest time for which backups have paused this server's streams.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.consumers.lag", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Lag), "{message}",
             "Messages that subscriptions and consumers have not been sent yet.");

@@ -21,13 +21,32 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     /// <summary>Leaves room for a late timer within the 100 ms that publishers may have to wait.</summary>
     public static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(80);
 
+    /// <summary>Pauses with less time between them share one limit, since the same publish may wait for both.</summary>
+    private static readonly TimeSpan PublishersTurn = TimeSpan.FromMilliseconds(100);
+
     private static readonly TimeSpan LongestLife = TimeSpan.FromDays(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Backup> _backups = new(StringComparer.Ordinal);
-    private (string Backup, int Round, WorkerPause Workers, ITimer Limit)? _pause;
+    private volatile Pause? _pause;
+    private TimeSpan _longestWait;
     private ITimer? _checks;
+
+    /// <summary>Whether this silo's channels stand still for a backup.</summary>
+    public bool IsPausing => _pause is { Workers.IsOver: false };
+
+    /// <summary>The longest time for which pauses have held publishers up at a stretch.</summary>
+    public TimeSpan LongestWait
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _pause is { } last && last.Wait > _longestWait ? last.Wait : _longestWait;
+            }
+        }
+    }
 
     /// <summary>The number of backups and snapshots that this silo knows of.</summary>
     public int Count
@@ -137,23 +156,24 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
 
     /// <summary>
     /// Stops this silo's channels until <see cref="Resume"/>, or for <see cref="LongestPause"/>, and moves the backup's pins up to that state. Returns all
-    /// replicas of this silo; null if that took too long, or another backup has paused them.
+    /// replicas of this silo; null if that took too long, or other pauses have used up the time.
     /// </summary>
     public async Task<PausedReplica[]?> PauseAsync(string backup, int round)
     {
-        var pause = new WorkerPause();
+        WorkerPause pause;
         Backup known;
         lock (_gate)
         {
             known = Use(backup);
-            if (round <= known.PausedRound || _pause is { Workers.IsOver: false })
+            var waited = _pause is { } last && last.Workers.TimeSinceEnd < PublishersTurn ? last.Wait : TimeSpan.Zero;
+            if (round <= known.PausedRound || IsPausing || waited >= LongestPause)
             {
                 return null;
             }
 
-            known.PausedRound = round;
-            _pause?.Limit.Dispose();
-            _pause = (backup, round, pause, services.Time.CreateTimer(_ => pause.End(), state: null, LongestPause, Timeout.InfiniteTimeSpan));
+            (known.PausedRound, _longestWait) = (round, LongestWait);
+            pause = new WorkerPause(services.Time, LongestPause - waited);
+            _pause = new Pause(backup, round, pause, waited);
         }
 
         var found = new List<PausedReplica>[workers.Count];
@@ -162,23 +182,13 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     }
 
     /// <summary>Ends a pause. True if it has lasted until now.</summary>
-    public bool Resume(string backup, int round)
-    {
-        WorkerPause? pause;
-        lock (_gate)
-        {
-            pause = _pause is { } last && (last.Backup, last.Round) == (backup, round) ? last.Workers : null;
-        }
-
-        return pause?.End() == true;
-    }
+    public bool Resume(string backup, int round) => _pause is { } last && (last.Backup, last.Round) == (backup, round) && last.Workers.End();
 
     public void Dispose()
     {
         lock (_gate)
         {
             _pause?.Workers.End();
-            _pause?.Limit.Dispose();
             _backups.Keys.ToList().ForEach(backup => Release(backup));
             _checks?.Dispose();
         }
@@ -189,7 +199,7 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     {
         lock (_gate)
         {
-            return _backups.ContainsKey(backup) ? Use(backup).Pins.GetValueOrDefault(group).Channel : null;
+            return _backups.ContainsKey(backup) ? Use(backup).Pins.GetValueOrDefault(group)?.Channel : null;
         }
     }
 
@@ -207,61 +217,71 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
         }
     }
 
+    /// <summary>On a worker that is about to stop: moves the pins of its channels up. The result counts only if the pause lasts.</summary>
     private List<PausedReplica> Refresh(Backup backup, ReplicaWorker worker, WorkerPause pause)
     {
-        var found = new List<PausedReplica>(worker.Replicas.Count);
-        foreach (var replica in worker.Replicas.TakeWhile(_ => !pause.IsOver))
+        var (found, changed) = (new List<PausedReplica>(worker.Replicas.Count), new List<(ChannelReplica Channel, HeldPin Pin)>());
+        foreach (var replica in worker.Replicas)
         {
             if (channels.Find(replica.Group) is not { } channel || channel.Replica != replica)
             {
                 continue;
             }
 
-            (PinnedChannel? Channel, bool HasStopped) pin;
-            lock (_gate)
-            {
-                pin = backup.Pins.GetValueOrDefault(replica.Group);
-            }
-
             // A replica that no longer leads may lack what its successor has done.
-            var term = pin.HasStopped ? ulong.MaxValue : pin.Channel is not null && replica.IsLeading ? replica.Term : 0;
-            if (term > 0)
+            var pin = FindHeld(backup, replica.Group);
+            var term = pin is null ? 0 : pin.HasStopped ? ulong.MaxValue : replica.IsLeading ? replica.Term : 0;
+            if (term > 0 && !pin!.IsCurrent(channel))
             {
-                Put(backup, channel, pin.HasStopped);
+                changed.Add((channel, pin));
             }
 
             found.Add(new PausedReplica(replica.Group.Value, replica.Term, term, channel.LastSequence > 0));
         }
 
+        // A pin cannot be interrupted, so each begins only if its last one would fit into the time that is left. The slowest comes first and always begins:
+        // one that was slow by chance is then measured again, and does not stand in the way of every pause.
+        foreach (var (place, (channel, pin)) in changed.OrderByDescending(static one => one.Pin.Duration).Index())
+        {
+            if (!pause.HasTimeFor(place == 0 ? TimeSpan.Zero : pin.Duration))
+            {
+                break;
+            }
+
+            Put(backup, channel, pin.HasStopped);
+        }
+
         return found;
     }
 
-    /// <summary>On the channel's worker. Most channels have not changed since their first pin, and cost nothing while publishers wait.</summary>
-    private void Put(Backup backup, ChannelReplica channel, bool hasStopped)
+    private HeldPin? FindHeld(Backup backup, GroupId group)
     {
-        PinnedChannel? former;
         lock (_gate)
         {
-            former = backup.Pins.GetValueOrDefault(channel.Group).Channel;
+            return backup.Pins.GetValueOrDefault(group);
         }
+    }
 
-        // The state of a channel that has been deleted no longer goes with its files.
-        var isKept = former is not null && (former.AppliedIndex == channel.Replica.AppliedIndex || channel.IsEnded);
-        var pin = isKept ? former! : channel.Pin();
+    /// <summary>On the channel's worker.</summary>
+    private void Put(Backup backup, ChannelReplica channel, bool hasStopped)
+    {
+        var (former, begun) = (FindHeld(backup, channel.Group), services.Now);
+        var isKept = former?.IsCurrent(channel) == true;
+        var pin = isKept ? former! with { HasStopped = hasStopped } : new HeldPin(channel.Pin(), hasStopped, new TimeSpan(services.Now - begun));
         lock (_gate)
         {
             if (backup.IsReleased)
             {
-                pin.Dispose();
+                pin.Channel.Dispose();
                 return;
             }
 
-            backup.Pins[channel.Group] = (pin, hasStopped);
+            backup.Pins[channel.Group] = pin;
         }
 
         if (!isKept)
         {
-            former?.Dispose();
+            former?.Channel.Dispose();
         }
     }
 
@@ -296,10 +316,23 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
         }
     }
 
+    /// <summary>A pin, with the time that the worker needed to make it.</summary>
+    private sealed record HeldPin(PinnedChannel Channel, bool HasStopped, TimeSpan Duration)
+    {
+        /// <summary>Whether a new pin would be no better. The state of a channel that has been deleted no longer goes with its files.</summary>
+        public bool IsCurrent(ChannelReplica channel) => Channel.AppliedIndex == channel.Replica.AppliedIndex || channel.IsEnded;
+    }
+
+    /// <summary>A pause, with the length of those that came right before it.</summary>
+    private sealed record Pause(string Backup, int Round, WorkerPause Workers, TimeSpan WaitedBefore)
+    {
+        public TimeSpan Wait => WaitedBefore + Workers.Length;
+    }
+
     /// <summary>Times are those of <see cref="ReplicaServices.Now"/>.</summary>
     private sealed class Backup
     {
-        public Dictionary<GroupId, (PinnedChannel Channel, bool HasStopped)> Pins { get; } = [];
+        public Dictionary<GroupId, HeldPin> Pins { get; } = [];
 
         public required long BegunAt { get; init; }
 

@@ -150,6 +150,12 @@ public sealed partial class ReplicaHost
             return MetadataResult.Refused(Refusals.Restoring);
         }
 
+        // The name may pass to another stream before the update is in the log. During an upgrade the loader goes on without that check.
+        if (loader > 0)
+        {
+            await RequireLevelAsync(FormatLevels.UpdatesByGroup);
+        }
+
         if (placement is null || (Level < FormatLevels.Resizing && placement.Wanted == stream.Replicas))
         {
             return await Metadata.UpdateStreamAsync(stream);
@@ -165,7 +171,7 @@ public sealed partial class ReplicaHost
 
         var peers = _services.Peers.Current;
         var leader = _channels.Find(placement.Group)?.LeaderName is { } name ? peers.NumberOf(name) : SiloNumber.None;
-        return await Metadata.ResizeStreamAsync(stream, leader);
+        return await Metadata.ResizeStreamAsync(stream, leader, Level >= FormatLevels.UpdatesByGroup ? placement.Group.Value : 0);
     }
 
     private MetadataResult Note(string channel, StorageQuota? quota, MetadataResult result)

@@ -113,9 +113,9 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     {
         _firings = _state!.Schedules.ToRecords().Select(static firing => new NextFiring(firing.Sequence, firing.Next)).ToLookup(static next => next.Sequence);
 
-        // The settings come from the backup, so an operator whose restore was refused could not name another limit.
-        _loader = new StreamLoader(new ClusterStreams(host, grains, time), grains, time, _wanted!, Renew) { MayRaiseLimit = true };
-        Require(await _loader.BeginAsync());
+        var streams = new ClusterStreams(host, grains, time);
+        _loader = new StreamLoader(streams, grains, time, _wanted!, _encryption, Renew);
+        Require(await _loader.BeginAsync(long.CreateSaturating(_state.Bytes), await streams.FindRoomAsync(_wanted!)));
     }
 
     private Task AppendAsync(ReadOnlyMemory<byte> batches)

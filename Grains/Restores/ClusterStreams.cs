@@ -20,6 +20,17 @@ internal sealed class ClusterStreams(ReplicaHost host, IGrainFactory grains, Tim
 
     public Task<StreamChange> CheckNewAsync(StreamSettings stream) => LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(stream, isNew: true));
 
+    /// <summary>The room in a stream's account. The settings come from the backup and the operator can name no others, so its limit may be raised.</summary>
+    public async Task<LoadRoom> FindRoomAsync(StreamSettings stream)
+    {
+        var wanted = stream.IsCapturing ? stream.Replicas : host.Services.Options.Replicas;
+        var replicas = Math.Clamp(wanted, 1, Math.Max(1, host.Services.Peers.Current.Silos.Count));
+        var quota = host.Quotas?.QuotaOf(stream.Channel, replicas, stream.IsInMemory()) ?? new StorageQuota();
+        var usages = quota.MaxBytes is null ? [] : await LeaderCalls.RetryAsync(time, () => host.Quotas!.SumAsync(ChannelKey.Parse(stream.Channel).Account));
+        var largestLimit = Math.Min(quota.MaxStreamBytes ?? long.MaxValue, quota.RoomBeside(usages, replicas, static usage => usage.ReservedBytes));
+        return new LoadRoom(quota.RoomBeside(usages, replicas, static usage => usage.Bytes), largestLimit);
+    }
+
     public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
         if (stream.IsCapturing)

@@ -13,6 +13,8 @@ namespace Bayou.Gateway.JetStream.LiveMigration;
 /// <summary>Creates the streams of one account that move in from the old server, and opens them. Both meet the rules for a client's streams.</summary>
 internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains, TimeProvider time)
 {
+    private const string NoCopy = "its copy was deleted or finished meanwhile";
+
     /// <exception cref="IOException">The JSON is no configuration.</exception>
     public static StreamConfig ReadStream(string json) =>
         ApiJson.TryRead<StreamConfig>(Encoding.UTF8.GetBytes(json), out var config) ? config : throw new IOException("its configuration cannot be read");
@@ -43,9 +45,24 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             [ChannelMetadataKeys.Copying] = "on",
         };
         var copy = SettingsCodec.ToSettings(config with { Metadata = marked }, known?.Channel ?? ChannelMetadataKeys.ChannelOf(config), old.Created).ForMove();
-        return known?.Config.AsSpan().SequenceEqual(copy.Config) == true ? null
-            : (await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins)
-                ?? await streams.FinishAsync(await (known is null ? streams.Account.CreateAsync(copy) : streams.Account.UpdateAsync(copy))))?.Description;
+        if (known?.Config.AsSpan().SequenceEqual(copy.Config) == true)
+        {
+            return null;
+        }
+
+        if (await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins) is { } obstacle)
+        {
+            return obstacle.Description;
+        }
+
+        if (known is null)
+        {
+            return (await streams.FinishAsync(await streams.Account.CreateAsync(copy)))?.Description;
+        }
+
+        return await FindGroupAsync(old.Name, known.Created) is { } group
+            ? (await streams.FinishAsync(await streams.Account.UpdateAsync(copy, group)))?.Description
+            : NoCopy;
     }
 
     /// <inheritdoc cref="IOtherHomes.CheckAsync"/>
@@ -82,6 +99,11 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             return problem;
         }
 
+        if (await FindGroupAsync(config.Name, copy.Created) is not { } group)
+        {
+            return NoCopy;
+        }
+
         // Consumers come first: with its own retention the stream would drop what none of them wants.
         var grain = () => grains.GetStream(copy.Channel);
         var known = handover.Consumers is [] ? [] : await streams.ReadConsumersAsync(copy, name: null);
@@ -93,7 +115,7 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
                 await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(consumer.Name));
             }
 
-            if (await LeaderCalls.RetryAsync(time, () => grain().PutConsumerAsync(consumer, ConsumerIntent.Create)) is var change
+            if (await LeaderCalls.RetryAsync(time, () => grain().PutConsumerAsync(consumer, ConsumerIntent.Create, group)) is var change
                 && change?.Outcome != ConsumerOutcome.Done)
             {
                 var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
@@ -103,11 +125,11 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
 
         if (handover.Sources is not [])
         {
-            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(handover.Sources));
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(handover.Sources, group));
         }
 
         var own = SettingsCodec.ToSettings(config, copy.Channel, copy.Created) with { FirstSequence = 0, IsPromoted = config.Mirror is null };
-        if (await streams.FinishAsync(await streams.Account.UpdateAsync(OwnWindow.Write(own, isOwn: null))) is { } error)
+        if (await streams.FinishAsync(await streams.Account.UpdateAsync(OwnWindow.Write(own, isOwn: null), group)) is { } error)
         {
             return error.Description;
         }
@@ -116,6 +138,11 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(FollowsChange: true)));
         return null;
     }
+
+    /// <summary>The group of a copy, so that a change spares a later stream of that name. Null if it is no copy any more; 0 from an older server.</summary>
+    private async Task<ulong?> FindGroupAsync(string name, long created) =>
+        await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(streams.Account.KeyOf(name), withGroup: true))
+            is { Phase: StreamPhase.Migrating } found && found.Created == created ? found.Group : null;
 
     private async Task<(StreamConfig Config, string? Problem)> SettleAsync(string json)
     {

@@ -16,6 +16,8 @@ internal sealed partial class StoredMessages(RecordEncryption encryption, ILogge
     private readonly StoredPayloads _payloads = new(encryption.Cipher);
     private bool _hasReported;
 
+    public RecordEncryption Encryption => encryption;
+
     /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
     public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
 

@@ -34,11 +34,7 @@ internal readonly record struct RestoreQuota(long OnServer, long InAccount)
     public static RestoreQuota Of(StreamConfig config, long? serverLimit, long serverBytes, StorageLimits? limits, IEnumerable<AccountUsage> usages)
     {
         var quota = limits?.ToQuota(config.Storage == StorageType.Memory) ?? new();
-        var counted = usages.Where(usage => quota.Covers(usage, config.Replicas));
-        var inAccount = quota.MaxBytes is not { } max ? long.MaxValue
-            : quota.IsOfTier ? Less(max, counted.Sum(static usage => usage.Bytes))
-            : Less(max, counted.Sum(static usage => usage.Bytes * usage.Replicas)) / Math.Max(1, config.Replicas);
-        return new(Less(serverLimit ?? long.MaxValue, serverBytes), inAccount);
+        return new(Less(serverLimit ?? long.MaxValue, serverBytes), quota.RoomBeside(usages, config.Replicas, static usage => usage.Bytes));
     }
 
     private static long Less(long room, long bytes) => room == long.MaxValue ? room : Math.Max(0, room - bytes);

@@ -203,7 +203,7 @@ internal sealed partial class StreamRestores(
         try
         {
             quota = await FindRoomAsync(restore.Config);
-            answer = (restore.Refusal ?? await RestoreAsync(restore, Read(restore, quota))) is { } error
+            answer = (restore.Refusal ?? await RestoreAsync(restore, quota)) is { } error
                 ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
                 : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
                     (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
@@ -243,9 +243,9 @@ internal sealed partial class StreamRestores(
         return backup;
     }
 
-    private async Task<ApiError?> RestoreAsync(Restore restore, StreamBackupReader backup)
+    private async Task<ApiError?> RestoreAsync(Restore restore, RestoreQuota quota)
     {
-        var config = restore.Config;
+        var (config, backup) = (restore.Config, Read(restore, quota));
         if (!backup.IsOf(config.Name))
         {
             return ApiErrors.StreamRestore("stream names do not match");
@@ -271,11 +271,12 @@ internal sealed partial class StreamRestores(
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
         var end = EndOf(restore, backup);
-        var loader = new StreamLoader(streams.Account, grains, time, OwnWindow.Write(wanted, backup.Memory?.OwnWindow), Seal);
+        var loader = new StreamLoader(streams.Account, grains, time, OwnWindow.Write(wanted, backup.Memory?.OwnWindow), stored.Encryption, Seal);
         var isOpen = false;
         try
         {
-            var change = await loader.BeginAsync();
+            // The client can name another max_bytes, so none is raised.
+            var change = await loader.BeginAsync(restore.Bytes, new LoadRoom(quota.ForMessages, LargestLimit: null));
             if (change.Outcome == StreamOutcome.Done)
             {
                 var gone = wanted.IsCapturing ? backup.ReadGoneIds().Where(id => id.Sequence <= end.LastSequence) : [];

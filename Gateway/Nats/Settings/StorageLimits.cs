@@ -42,6 +42,7 @@ public sealed record StorageLimits
     {
         MaxBytes = MaxFileBytes == 0 ? MaxMemoryBytes : isInMemory ? MaxMemoryBytes ?? MaxFileBytes : MaxFileBytes,
         IsOfMemory = MaxFileBytes == 0 || MaxMemoryBytes is null ? null : isInMemory,
+        MaxStreamBytes = isInMemory ? MaxMemoryStreamBytes : MaxFileStreamBytes,
         MaxChannels = MaxStreams,
         MaxConsumers = MaxConsumers,
         IsOfTier = Replicas > 0,

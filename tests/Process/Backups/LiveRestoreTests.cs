@@ -84,6 +84,46 @@ public sealed class LiveRestoreTests
             (await Assert.ThrowsAsync<InvalidOperationException>(() => nats.AskJetStreamAsync("STREAM.RESTORE.S", request))).Message;
     }
 
+    [Fact]
+    public async Task Restore_stays_within_the_limits_of_its_account()
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, configuration) = (directory.File("backup"), directory.File("server.conf"));
+        await using (var plain = await StartWithAsync("plain", "max_file: 1MB"))
+        {
+            await using var before = await NatsConnection.ConnectAsync(plain.Port, user: "a");
+            await before.AskJetStreamAsync("STREAM.CREATE.S", $$"""{"name":"S","max_bytes":{{Count * 131}}}""");
+            for (var i = 0; i < Count; i++)
+            {
+                await before.RequestAsync("S", new byte[100]);
+            }
+
+            await plain.AdministerAsync($"backup {file}");
+        }
+
+        await RefuseAsync("small", "max_file: 6000", $"its messages take {Count * 131} bytes, and its account has room for 6000");
+
+        // Under a key each message grows by 41 bytes.
+        await RefuseAsync("keyed", "max_file: 1MB, disk_max_stream_bytes: 8000", $"max_bytes of {Count * 172} or more", "-encryption_key", "new");
+
+        async Task RefuseAsync(string data, string limits, string reason, params string[] flags)
+        {
+            await using var server = await StartWithAsync(data, limits, flags);
+            await using var nats = await NatsConnection.ConnectAsync(server.Port, user: "a");
+            Assert.Contains(reason, await server.AdministerAsync($"restore --from {file}", exitCode: 1), StringComparison.Ordinal);
+            Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
+        }
+
+        async Task<ServerProcess> StartWithAsync(string data, string limits, params string[] flags)
+        {
+            await File.WriteAllTextAsync(
+                configuration,
+                $$"""accounts { A { jetstream { {{limits}} }, users: [ { user: a, password: a } ] } }""",
+                TestContext.Current.CancellationToken);
+            return await StartAsync(directory.File(data), ["-c", configuration, .. flags]);
+        }
+    }
+
     private static Task<JsonElement> DescribeAsync(NatsConnection nats) => nats.AskJetStreamAsync("STREAM.INFO.S");
 
     private static Task<ServerProcess> StartAsync(string data, params string[] flags) =>

@@ -17,11 +17,17 @@ public sealed class BackupCommandTests : IDisposable
     private string Target => _directory.File("all.backup");
 
     [Theory]
-    [InlineData(false, "", "Not one moment.", AdminExitCode.Done)]
-    [InlineData(true, ".incomplete", "Incomplete.", AdminExitCode.Refused)]
-    public async Task FileWithARemark_IsNamedAndVerifiedByIt(bool lacksStream, string ending, string state, int exitCode)
+    [InlineData("older server", "", "Not one moment.", AdminExitCode.Done)]
+    [InlineData("no pause", ".incomplete", "Incomplete.", AdminExitCode.Refused)]
+    [InlineData("absent stream", ".incomplete", "Incomplete.", AdminExitCode.Refused)]
+    public async Task FileWithARemark_IsNamedAndVerifiedByIt(string reason, string ending, string state, int exitCode)
     {
-        var remark = lacksStream ? BackupRemarks.Missing(new SavedChannel { Name = "orders" }, "its server is down") : BackupRemarks.NoMoment;
+        var remark = reason switch
+        {
+            "older server" => BackupRemarks.OlderServer("n2"),
+            "no pause" => BackupRemarks.NoMoment,
+            _ => BackupRemarks.Missing(new SavedChannel { Name = "orders" }, "its server is down"),
+        };
         var saved = await RunAsync(new Generation { Remarks = { remark } }, Target);
         Assert.Equal(exitCode, saved.ExitCode);
         Assert.Contains(remark.Text, saved.Text, StringComparison.Ordinal);

@@ -31,10 +31,7 @@ public static partial class BackupCommands
         var result = await workload.RunCommandAsync(server, line, killAfter);
         workload.Ledger.Count($"backups: {(result.IsDone ? "good" : result.ExitCode == CommandResult.Killed ? "killed" : "failed")}");
         var generation = keep is null ? null : GenerationName().Match(result.Output).Value;
-        var isOneMoment = !result.Errors.Contains("did not all pause in time", StringComparison.Ordinal);
-        return result.IsDone
-            ? new SavedBackup(server.Site, place, generation, begun, world.Now, KeySettings.Of(server)) { FirstKey = firstKey, IsOneMoment = isOneMoment }
-            : null;
+        return result.IsDone ? new SavedBackup(server.Site, place, generation, begun, world.Now, KeySettings.Of(server)) { FirstKey = firstKey } : null;
     }
 
     /// <summary>

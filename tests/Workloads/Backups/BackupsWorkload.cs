@@ -81,7 +81,7 @@ public sealed class BackupsWorkload(World world) : Workload(world)
     private async Task<bool> SaveAsync(Place place, List<(Server Server, TimeSpan? KillAfter)> commands)
     {
         var results = await Task.WhenAll(commands.Select(command => this.BackUpAsync(command.Server, place.Name, place.Keep, killAfter: command.KillAfter)));
-        var good = results.OfType<SavedBackup>().Where(static backup => backup.IsOneMoment).ToList();
+        var good = results.OfType<SavedBackup>().ToList();
         if (place.Keep is not null)
         {
             place.Good.AddRange(good);
@@ -90,12 +90,6 @@ public sealed class BackupsWorkload(World world) : Workload(world)
                 // One command may have pushed out the generation of the other before that could be copied.
                 await ListAsync(place, "--list");
             }
-        }
-        else if (Array.Exists(results, static backup => backup is { IsOneMoment: false }))
-        {
-            // That backup has replaced the file, and promises less than a restore is checked for.
-            good.Clear();
-            place.Good.Clear();
         }
         else if (good.Count > 0)
         {

@@ -15,9 +15,6 @@ public sealed record SavedBackup(Site Site, string Place, string? Generation, Ti
     /// <summary>The key of the asked process when the command began; null for none.</summary>
     public string? FirstKey { get; init; }
 
-    /// <summary>False if the command has warned that each stream is of its own time.</summary>
-    public bool IsOneMoment { get; init; } = true;
-
     /// <summary>Keys that were replaced while the command ran. Generations outlast restarts, and need the key of the server that began them.</summary>
     public IEnumerable<string> ReplacedKeys => KeySettings.KeyIn(Keys) is { } last
         ? Site.FormerKeys.SkipWhile(key => FirstKey is not null && key != FirstKey).TakeWhile(key => key != last)

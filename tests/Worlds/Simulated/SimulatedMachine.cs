@@ -99,7 +99,7 @@ internal sealed class SimulatedMachine : IMachine
     {
         if (isPaused)
         {
-            _server?.Process.Pause();
+            _server?.Freeze();
         }
         else
         {

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Replicas;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Embedded;
@@ -36,6 +37,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     private readonly INetwork _network;
     private readonly SiloWork _work;
     private WebApplication? _server;
+    private PauseWatch? _pauses;
     private string _lastLine = "";
 
     public SimulatedServer(SimulatedMachine machine)
@@ -54,6 +56,13 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     }
 
     public VirtualProcess Process { get; }
+
+    /// <summary>SIGSTOP.</summary>
+    public void Freeze()
+    {
+        _pauses?.Forget();
+        Process.Pause();
+    }
 
     /// <summary>SIGTERM.</summary>
     public void Terminate() => Process.Schedule(TimeSpan.Zero, () =>
@@ -190,6 +199,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         try
         {
             await ServerHost.StartAsync(server, warnings, tooFewFiles: null, CancellationToken.None);
+            WatchPauses(server);
             await told.Task;
             using var limit = new CancellationTokenSource(CommonServices.ShutdownTimeout, _time);
             await server.StopAsync(limit.Token);
@@ -206,6 +216,16 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         }
 
         Process.Schedule(TimeSpan.Zero, Process.End);
+    }
+
+    private void WatchPauses(WebApplication server)
+    {
+        if (server.Services.GetService<ReplicaHost>() is { } host)
+        {
+            _pauses = new PauseWatch(_machine.Stage.Loop, host.Pins, wait => _machine.Stage.Found?.Invoke(
+                "backup: holds publishers up for more than 100 ms", $"{_machine.Name} has paused for {wait.TotalMilliseconds:F0} ms."));
+            Process.Executed += _pauses.Look;
+        }
     }
 
     /// <summary>A reload that needs a new start replaces the program in its process.</summary>

@@ -66,6 +66,9 @@ internal sealed class SimulatedStage : IStage, IDisposable
     /// <summary>Paths that were asked for at the monitoring ports.</summary>
     public HashSet<string> Pages { get; } = [];
 
+    /// <summary>Takes the symptom and the details of a fault that is seen inside a server.</summary>
+    public Action<string, string>? Found { get; set; }
+
     public TimeProvider Time { get; }
 
     public bool IsSimulated => true;

@@ -77,6 +77,7 @@ internal sealed record WorldRun(
 
     private static void RunToEnd(SimulatedStage stage, World world)
     {
+        stage.Found = (symptom, details) => world.Ledger.Report(symptom, details);
         using var bugs = new BugWatch(stage.Loop, (process, bug) =>
             world.Ledger.Report($"process: throws {bug.GetType().Name}", $"{process.Name}: {bug.Message}\n{Environment.StackTrace}"));
         try

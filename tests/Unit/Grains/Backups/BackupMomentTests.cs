@@ -15,7 +15,7 @@ public sealed class BackupMomentTests
     private readonly HastyTime _time = new();
 
     [Fact]
-    public async Task SearchWithoutAMoment_UsesItsTime_AndIsNoFault()
+    public async Task SearchWithoutAMoment_UsesItsTime_AndIsAFault()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         var begun = _time.GetTimestamp();
@@ -23,7 +23,7 @@ public sealed class BackupMomentTests
         // A leader that pins nothing looks like one that has been replaced before each pause.
         var fixedList = await FixAsync(fixture, pin: static (_, _) => { }, hasStream: static () => true);
         Assert.InRange(_time.GetElapsedTime(begun).TotalSeconds, 20, 22);
-        Assert.False(Assert.Single(fixedList.Remarks).IsFault);
+        Assert.True(Assert.Single(fixedList.Remarks).IsFault);
         Assert.NotEmpty(Assert.Single(fixedList.Channels).Pin);
     }
 

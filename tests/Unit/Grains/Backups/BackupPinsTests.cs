@@ -96,6 +96,37 @@ public sealed class BackupPinsTests
         Assert.Equal(1UL, (await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 0))!.Last);
     }
 
+    [Fact]
+    public async Task Pause_EndsByTheClock_WhenItsTimerIsLate()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        using var pins = PinsOf(fixture, new BusyTime());
+        await PinAsync(fixture, pins);
+        await fixture.PublishAsync("s.1");
+        Assert.Null(await pins.PauseAsync(Backup, round: 1));
+        await fixture.PublishAsync("s.2");
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(150, true)]
+    public async Task Pauses_ShareOneLimit_UnlessPublishersHadTheirTurnInBetween(int millisecondsBetween, bool lasts)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var time = new FakeTimeProvider();
+        using var pins = PinsOf(fixture, time);
+        Assert.True(await LastsAsync(Backup));
+        time.Advance(TimeSpan.FromMilliseconds(millisecondsBetween));
+        Assert.Equal(lasts, await LastsAsync("another"));
+
+        async Task<bool> LastsAsync(string backup)
+        {
+            Assert.NotNull(await pins.PauseAsync(backup, round: 1));
+            time.Advance(TimeSpan.FromMilliseconds(60));
+            return pins.Resume(backup, round: 1);
+        }
+    }
+
     private static BackupPins PinsOf(ConsumerFixture fixture, TimeProvider time) =>
         new(fixture.Host.Services with { Time = time }, fixture.Host.Workers, fixture.Host.Registry);
 
@@ -104,6 +135,14 @@ public sealed class BackupPinsTests
         pins.Pin(Backup, round: 1, fixture.Channel, hasStopped: false);
         return true;
     });
+
+    /// <summary>A machine so busy that 100 ms pass between two looks at the clock, and no timer gets a thread.</summary>
+    private sealed class BusyTime : FakeTimeProvider
+    {
+        private long _ticks;
+
+        public override long GetTimestamp() => Interlocked.Add(ref _ticks, 100 * TimeSpan.TicksPerMillisecond);
+    }
 
     private sealed class MessagesOf(ChannelReplica channel) : IPinnedMessages
     {

@@ -23,7 +23,7 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     private int _lostPins;
     private bool _isAbsent;
     private bool _failsToRead;
-    private bool _hasNoMoment;
+    private bool _hasOlderServer;
     private int _failingPin;
 
     [Theory]
@@ -68,7 +68,7 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     public async Task WorseGenerations_PushNoBetterOneOut_UntilAGoodOneFollows()
     {
         var good = (await AddAsync()).Generation;
-        (_last, _hasNoMoment) = (4, true);
+        (_last, _hasOlderServer) = (4, true);
         await AddAsync();
         var complete = (await AddAsync()).Generation;
         (_last, _isAbsent) = (5, true);
@@ -77,7 +77,7 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
         Assert.Equal([good.Name, complete.Name, incomplete.Name], await new BackupRepository(this).ListAsync());
         Assert.Equal((6L, 8L), ((await ReadAsync(good)).Messages, (await ReadAsync(complete)).Messages));
 
-        (_hasNoMoment, _isAbsent) = (false, false);
+        (_hasOlderServer, _isAbsent) = (false, false);
         Assert.Equal(3, (await AddAsync()).Removed);
     }
 
@@ -96,12 +96,12 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     [InlineData(false, false, "good", AdminExitCode.Done)]
     [InlineData(true, false, "not one moment", AdminExitCode.Done)]
     [InlineData(false, true, "incomplete", AdminExitCode.Refused)]
-    public async Task Verify_NamesTheStateOfTheNewest_AndFailsIfThatIsIncomplete(bool hasNoMoment, bool isAbsent, string state, int exitCode)
+    public async Task Verify_NamesTheStateOfTheNewest_AndFailsIfThatIsIncomplete(bool hasOlderServer, bool isAbsent, string state, int exitCode)
     {
         using var directory = new TemporaryDirectory();
         using var folder = new DirectoryFolder(directory.Path);
         await new BackupRepository(folder).AddAsync(this, ">", keep: 2, static _ => { });
-        (_hasNoMoment, _isAbsent) = (hasNoMoment, isAbsent);
+        (_hasOlderServer, _isAbsent) = (hasOlderServer, isAbsent);
         await new BackupRepository(folder).AddAsync(this, ">", keep: 2, static _ => { });
         await using var output = new StringWriter();
         Assert.Equal(exitCode, await AdminCommand.RunAsync(["backup", "--verify", directory.Path], output, TextWriter.Null));
@@ -127,7 +127,7 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     Task<ReadOnlyMemory<byte>> IBackupSource.PinAsync(string pattern)
     {
         var listed = ++_pinCount == _failingPin ? throw new HttpRequestException("No answer.") : List();
-        listed.Remarks.Add(_hasNoMoment ? [BackupRemarks.NoMoment] : []);
+        listed.Remarks.Add(_hasOlderServer ? [BackupRemarks.OlderServer("n2")] : []);
         return Answer(listed);
     }
 

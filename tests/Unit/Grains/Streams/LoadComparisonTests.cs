@@ -1,5 +1,7 @@
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Loading;
+using Bayou.Records;
+using Bayou.Records.Encryption;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
@@ -26,6 +28,30 @@ public sealed class LoadComparisonTests
     public void StreamWithOtherMessages_IsRefused(int messages, int last) => Assert.Throws<InvalidDataException>(
         () => _comparison.CompareLoaded(Orders, new LoadEnd(3, 1), Held(messages) with { LastSequence = (ulong)last }));
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void StreamUnderAKey_IsComparedByItsPlainContents(byte stored, bool isEqual)
+    {
+        using var cipher = new PayloadCipher("new", CipherKind.Aes);
+        var encryption = RecordEncryption.OfPayloads(cipher);
+        var (digest, builder) = (new LoadDigest(encryption, hasSubjects: true), new RecordBatchBuilder(encryption));
+        digest.Advance(timestamp: 1);
+        digest.AddGiven(new StoredMessage(1, Timestamp: 1, "o", [], [0]), headers: []);
+        NewRecord.Check("o"u8, replyTo: [], messageId: [], headers: [], [stored], isEncrypted: false, out var added);
+        builder.Add(added);
+        var bytes = builder.Build(producerId: 0, batchNumber: 0);
+        RecordBatchStamp.Apply(bytes, 1, 1, term: 1, accountedBytes: 0);
+        Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var batch));
+        foreach (var record in batch)
+        {
+            digest.AddStored(record);
+        }
+
+        var refusal = Xunit.Record.Exception(() => _comparison.CompareLoaded(Orders, new LoadEnd(3, 1), Held(3), digest));
+        Assert.Equal(isEqual, refusal is not InvalidDataException);
+    }
+
     [Fact]
     public void WhatTheBackupLacks_AndWhatLimitsRemove_IsSaid()
     {
@@ -41,13 +67,14 @@ public sealed class LoadComparisonTests
     public void LimitThatOnlyGrowthExceeds_IsRaisedOrRefused()
     {
         var (full, grown) = (Orders with { MaxBytes = 123 }, Held(3) with { Bytes = 124 });
-        Assert.Throws<InvalidDataException>(() => _comparison.MakeRoom(full, grown, mayRaise: false));
-        var raised = _comparison.MakeRoom(full, grown, mayRaise: true);
+        Assert.Throws<InvalidDataException>(() => _comparison.MakeRoom(full, grown, largestLimit: null));
+        Assert.Throws<InvalidDataException>(() => _comparison.MakeRoom(full, grown, largestLimit: 123));
+        var raised = _comparison.MakeRoom(full, grown, largestLimit: 124);
         Assert.Equal(124, raised.MaxBytes);
         Assert.Equal("""{"name":"ORDERS","max_bytes":124}"""u8, raised.Config);
 
         // A limit that the backup itself exceeds is its owner's choice.
-        Assert.Equal(100, _comparison.MakeRoom(Orders with { MaxBytes = 100 }, Held(3), mayRaise: false).MaxBytes);
+        Assert.Equal(100, _comparison.MakeRoom(Orders with { MaxBytes = 100 }, Held(3), largestLimit: null).MaxBytes);
     }
 
     [Fact]
