@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Bayou.TestKit;
@@ -99,61 +98,56 @@ public sealed class GenerationTests
     [Trait("Stage", "long")]
     public async Task Bucket_takes_generations_and_gives_them_back()
     {
-        Assert.SkipUnless(Programs.Have("weed"), "SeaweedFS is not installed.");
+        await using var s3 = await S3Server.StartAsync();
         using var directory = new TemporaryDirectory();
-        var (port, filer) = (FreePort.Find(), FreePort.Find());
-        string[] ports = ["master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port.grpc", "s3.port.grpc"];
-        using var s3 = Process.Start(new ProcessStartInfo("sh", [
-            "-c", "exec weed server \"$@\" >weed.log 2>&1", "sh", "-s3", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
-            "-master.volumeSizeLimitMB=64", "-s3.port.iceberg=0", $"-s3.port={port}", $"-filer.port={filer}",
-            .. ports.Select(static name => $"-{name}={FreePort.Find()}")])
-        { WorkingDirectory = directory.Path, Environment = { ["AWS_ACCESS_KEY_ID"] = "test", ["AWS_SECRET_ACCESS_KEY"] = "test" } })!;
+        await using var server = await StartAsync(directory);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await PublishAsync(nats, 200);
+        var first = WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two"));
+        await PublishAsync(nats, 2);
+        Assert.InRange(WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two", "--keep", "1")), 100_000, first / 20);
+        var verified = await RunAsync("backup", "--verify", "s3://backups/one/two");
+        Assert.Single(verified.Split('\n'), static line => line.Contains("good", StringComparison.Ordinal));
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        await RunAsync("restore", "--from", "s3://backups/one/two");
+        Assert.Equal(202, await CountAsync(nats));
+
+        Task<string> RunAsync(params string[] command) => Programs.RunAsync([.. s3.Bayou, .. command, "-s", $"nats://127.0.0.1:{server.Port}"]);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Backup_that_is_terminated_gives_up_its_lock_in_the_bucket()
+    {
+        await using var s3 = await S3Server.StartAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartAsync(directory);
+        string[] command = [.. s3.Bayou, "backup", "--to", "s3://backups/one", "--server", server.Monitoring.ToString(), "--timeout", "600"];
+
+        // The command takes the lock, and then waits for the server.
+        server.Freeze();
+        using var backup = Process.Start(command[0], command[1..]);
         try
         {
-            await MakeBucketAsync(port, filer);
-            await using var server = await StartAsync(directory);
-            await using var nats = await NatsConnection.ConnectAsync(server.Port);
-            await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
-            await PublishAsync(nats, 200);
-            var first = WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two"));
-            await PublishAsync(nats, 2);
-            Assert.InRange(WrittenBy(await RunAsync("backup", "--to", "s3://backups/one/two", "--keep", "1")), 100_000, first / 20);
-            var verified = await RunAsync("backup", "--verify", "s3://backups/one/two");
-            Assert.Single(verified.Split('\n'), static line => line.Contains("good", StringComparison.Ordinal));
-            await nats.AskJetStreamAsync("STREAM.DELETE.S");
-            await RunAsync("restore", "--from", "s3://backups/one/two");
-            Assert.Equal(202, await CountAsync(nats));
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
+            while (!await s3.HasAsync("one/lock"))
+            {
+                await Task.Delay(100, timeout.Token);
+            }
 
-            Task<string> RunAsync(params string[] command) => Programs.RunAsync([
-                "env", $"AWS_ENDPOINT_URL=http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_REGION=us-east-1",
-                "AWS_EC2_METADATA_DISABLED=true", ServerProgram.Path, .. command, "-s", $"nats://127.0.0.1:{server.Port}"]);
+            await Programs.RunAsync(["sh", "-c", $"kill -TERM {backup.Id}"]);
+            await backup.WaitForExitAsync(timeout.Token);
         }
         finally
         {
-            s3.Kill();
-            await s3.WaitForExitAsync(Cancellation);
+            backup.Kill();
+            server.Thaw();
         }
-    }
 
-    /// <summary>Waits until S3 answers, if only with a refusal, and makes the bucket as a folder, which needs no signature.</summary>
-    private static async Task MakeBucketAsync(int port, int filer)
-    {
-        using var http = new HttpClient();
-        using var timeout = new CancellationTokenSource(Timeouts.Long);
-        while (true)
-        {
-            try
-            {
-                using var refusal = await http.GetAsync(new Uri($"http://127.0.0.1:{port}/"), timeout.Token);
-                using var answer = await http.PostAsync(new Uri($"http://127.0.0.1:{filer}/buckets/backups/"), content: null, timeout.Token);
-                Assert.Equal(HttpStatusCode.Created, answer.StatusCode);
-                return;
-            }
-            catch (HttpRequestException)
-            {
-                await Task.Delay(200, timeout.Token);
-            }
-        }
+        Assert.NotEqual(0, backup.ExitCode);
+        Assert.False(await s3.HasAsync("one/lock"));
+        Assert.Contains("Saved generation", await Programs.RunAsync(command), StringComparison.Ordinal);
     }
 
     private static Task<ServerProcess> StartAsync(TemporaryDirectory directory) =>
