@@ -60,6 +60,9 @@ public static class FormatLevels
     /// <summary>Shared subscriptions of MQTT with a stored position. An older server would keep delivering their messages as a queue group.</summary>
     public const int SharedSubscriptions = 5;
 
+    /// <summary>Retained messages that name the connection of their device. Older servers can store them, so it is enough that all know the level.</summary>
+    public const int FencedDevices = 5;
+
     /// <summary>Backups that pin all channels at one moment. Pins are never stored, so it is enough that the silos know the level.</summary>
     public const int Moments = 5;
 

@@ -109,7 +109,10 @@ public sealed partial class ChannelPublisher(
     /// Adds a publish; the caller calls <see cref="Send"/> at the end of the connection's read. False if the publisher <see cref="IsForgotten"/>, or if too
     /// much waits already and either the sender cannot be slowed down or the channel is stuck.
     /// </summary>
-    public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox) =>
+        sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message) : TryAddToBatch(sender, message, ackInbox);
+
+    private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         lock (_gate)
         {
@@ -144,7 +147,7 @@ public sealed partial class ChannelPublisher(
             Close();
             foreach (var (held, ackInbox) in publishes)
             {
-                _open.Add(sender, held.Message, ackInbox);
+                _open.Add(sender, held.Message, sender.Refusals is { } notes ? BitConverter.GetBytes(notes.Ticket) : ackInbox);
             }
 
             (_open.Acks, _open.IsSeries) = (writer, isSeries);
@@ -372,7 +375,11 @@ public sealed partial class ChannelPublisher(
             var publishes = batch.TakeAcks(ref position, count);
             var refused = verdicts[..CountBefore(verdicts, place + count)];
             verdicts = verdicts[refused.Length..];
-            if (sender.Departure is not null)
+            if (sender.Refusals is { } notes)
+            {
+                NoteRefusals(batch, sender, notes, publishes, error, place, refused);
+            }
+            else if (sender.Departure is not null)
             {
                 batch.LeaveToOthers(i);
                 AnswerLate(new Answers(sender, writer, publishes.ToArray(), count, next, error, place, refused.ToArray()));

@@ -72,6 +72,11 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
         return Mark(copy);
     }
 
+    /// <summary>Reads the messages of a batch that was sent, from a place on.</summary>
+    public RecordBatch.Enumerator ReadSent(int place) => RecordBatch.TryRead(_sent, out var batch) == RecordBatchError.None
+        ? batch.From(batch.BaseSequence + (ulong)place)
+        : throw new InvalidDataException("A batch that was sent cannot be read again.");
+
     /// <summary>Returns the ack inboxes and message ids of the next <c>count</c> publishes, encoded for <see cref="TryTakeAck"/>.</summary>
     public ReadOnlySpan<byte> TakeAcks(ref int position, int count)
     {

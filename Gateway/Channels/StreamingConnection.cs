@@ -1,6 +1,7 @@
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.Channels;
 
@@ -50,7 +51,10 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Whether every publish is answered.</summary>
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
-    /// <summary>Counts publishes that were not stored, before they count as answered. For protocols that have no inbox for each ack.</summary>
+    /// <summary>Gets the refusals of a protocol that has no inbox for each ack, before they count as answered; null for any other protocol.</summary>
+    public RefusalNotes? Refusals { get; set; }
+
+    /// <summary>Counts publishes that were not stored, before they count as answered, unless <see cref="Refusals"/> has them.</summary>
     public long RefusalCount => Interlocked.Read(ref _refusalCount);
 
     /// <summary>Whether this is a connection from another cluster, which is not held back for a channel that makes no progress.</summary>
@@ -85,6 +89,10 @@ public sealed class StreamingConnection : IOpenRequests
         return state;
     }
 
+    /// <summary>Whether a reply subject asks for no ack, since its publisher's protocol has its own. The publisher would take an ack for a response.</summary>
+    public static bool IsReplyForOthers(in PublishedMessage message) =>
+        !message.ReplyTo.IsEmpty && (message.Publisher as ClientConnection)?.StreamingState is StreamingConnection { Refusals: not null };
+
     /// <summary>Counts a new publish. On the connection's read loop only.</summary>
     public void OnPublishIssued(int cost)
     {
@@ -112,10 +120,23 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Notes that some publish is not stored, or may not be. Any thread.</summary>
     public void NoteRefusal() => Interlocked.Increment(ref _refusalCount);
 
-    /// <summary>Completes a publish that was refused before it was sent to the channel.</summary>
+    /// <summary>Completes a publish for which the server has no room on the way to its channel. On the read loop, if there is one.</summary>
     public void OnPublishRefused(int cost)
     {
-        NoteRefusal();
+        if (Refusals is { } notes)
+        {
+            notes.Add(new RefusedPublish(notes.Ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: PublishBacklog.IsFull)));
+        }
+        else
+        {
+            NoteRefusal();
+        }
+
+        OnPublishNotSent(cost);
+    }
+
+    internal void OnPublishNotSent(int cost)
+    {
         OpenPublishes?.Remove(cost, areRefused: true);
         OnPublishesCompleted(1);
     }

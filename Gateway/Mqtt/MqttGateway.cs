@@ -20,9 +20,27 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    /// <summary>After a try to create an account's streams, retained messages of NATS clients do not wait for another for this long.</summary>
+    private static readonly TimeSpan CreationPause = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentDictionary<Account, bool> _inUse = new();
 
+    /// <summary>The timestamps of those tries.</summary>
+    private readonly ConcurrentDictionary<Account, long> _tried = new();
+
     public IClientDialect Open(ClientSession session) => new MqttConnection(session, accounts, logger);
+
+    public Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
+    {
+        var account = publisher.Account;
+        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !account.HasJetStream || accounts.FindQuickly(account) is not null
+            || (_tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause))
+        {
+            return null;
+        }
+
+        return publisher.Permissions?.AllowPublish(subject) == false ? null : CreateStreamsAsync(account);
+    }
 
     public PublishOutcome? TryDispatch(ClientConnection publisher, in PublishedMessage message)
     {
@@ -34,7 +52,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         // A client that republishes an MQTT message with its headers gets the same QoS; the other headers are not taken as requests.
         var asked = MqttHeaders.ReadQos(message.Headers, MqttHeaders.Qos);
         var qos = asked > 0 ? asked : MqttHeaders.ReadQos(message.Headers);
-        var retains = MqttHeaders.IsRetained(message.Headers) && HeaderBlock.Find(message.Headers, MqttHeaders.Pub).IsEmpty;
+        var retains = AsksToRetain(message.Headers);
         if ((qos == 0 && !retains) || message.Headers.Length + message.Payload.Length > Records.NewRecord.MaxContentBytes / 2)
         {
             return null;
@@ -61,6 +79,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
                 {
                     accounts.Close(entry.Key);
                     _inUse.TryRemove(entry);
+                    _tried.TryRemove(entry.Key, out _);
                 }
                 else if (accounts.Find(entry.Key) is null && accounts.HasFormerSessions(entry.Key))
                 {
@@ -75,6 +94,22 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         {
             account.Stop();
         }
+    }
+
+    private static bool AsksToRetain(ReadOnlySpan<byte> headers) => MqttHeaders.IsRetained(headers) && HeaderBlock.Find(headers, MqttHeaders.Pub).IsEmpty;
+
+    private async Task CreateStreamsAsync(Account account)
+    {
+        try
+        {
+            await accounts.OpenAsync(account);
+        }
+        catch (Exception exception)
+        {
+            LogNotRetained(logger, account.Name, exception.Message);
+        }
+
+        _tried[account] = time.GetTimestamp();
     }
 
     private async Task TryOpenAsync(Account account, CancellationToken stopping)
@@ -92,6 +127,9 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
 
     [LoggerMessage(3420, LogLevel.Debug, "The MQTT sessions of nats-server in account {Account} cannot be moved yet")]
     private static partial void LogNotOpened(ILogger logger, Exception exception, string account);
+
+    [LoggerMessage(3428, LogLevel.Warning, "Messages for MQTT clients in account {Account} are not retained: {Reason}")]
+    private static partial void LogNotRetained(ILogger logger, string account, string reason);
 
     [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: none has connected to the account yet")]
     private static partial void LogNotStored(ILogger logger, ClientConnection connection);

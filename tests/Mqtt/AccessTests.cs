@@ -103,6 +103,17 @@ public sealed class AccessTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_bridge_of_mosquitto_has_its_will_and_a_device_its_long_password()
+    {
+        var topic = $"$SYS/broker/connection/{_name}/state";
+        using var watcher = await ConnectAsync(await server.GetPortAsync(), new Hello { Login = ("long", SharedServer.LongPassword) });
+        await watcher.SubscribeAsync(topic, 1);
+        (await ConnectAsync(server.Port, new Hello(5) { WillTopic = topic, WillQos = 1, IsWillRetained = true })).Dispose();
+        Assert.Equal("gone", await watcher.TakeAsync());
+        using var forger = await ConnectAsync(server.Port, new Hello(5) { WillTopic = "$SYS/ACCOUNT/HOME/CONNECT" }, code: 0x87);
+    }
+
+    [Fact]
     public async Task Accounts_share_neither_sessions_nor_messages_but_what_they_export()
     {
         var hello = Hello.Lasting();

@@ -62,9 +62,12 @@ public class MqttServer : RunningServer
 /// <summary>The server of most tests. Clients without credentials are in the account HOME.</summary>
 public sealed class SharedServer : MqttServer
 {
+    /// <summary>As long as a token of an identity provider.</summary>
+    public static readonly string LongPassword = new('x', 5000);
+
     public SharedServer()
     {
-        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000, max_keep_alive: 3600";
+        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000, max_keep_alive: 3600, authorization { timeout: 5 }";
         More = """
             max_payload: 100000
             no_auth_user: home
@@ -76,6 +79,7 @@ public sealed class SharedServer : MqttServer
                 users: [
                   { user: home }
                   { user: sensor, password: s, permissions { publish: "open.>", subscribe { allow: "open.>", deny: "open.*.secret" } } }
+                  { user: long, password: "LONG" }
                   { user: chatty, password: c, limits { max_messages_per_second: 100 } }
                   { user: single, password: s, limits { max_connections: 1 } }
                   { user: service, password: s, allowed_connection_types: [ STANDARD ] }
@@ -85,10 +89,11 @@ public sealed class SharedServer : MqttServer
               OTHER { jetstream: enabled, users: [ { user: other, password: o } ], imports: [ { stream { account: HOME, subject: "exported.>" } } ] }
               QUIET { jetstream: enabled, users: [ { user: quiet, password: q } ] }
               FULL { jetstream: enabled, users: [ { user: full, password: f } ] }
+              FRESH { jetstream: enabled, users: [ { user: fresh, password: f } ] }
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               BARE { users: [ { user: bare, password: b } ] }
             }
-            """;
+            """.Replace("LONG", LongPassword, StringComparison.Ordinal);
     }
 }
 

@@ -43,6 +43,21 @@ public sealed class LimitTests(SharedServer server)
     }
 
     [Fact, Trait("Stage", "long")]
+    public async Task The_filters_of_a_session_have_eight_mebibytes_together()
+    {
+        await using var plain = new MqttServer();
+        using var client = await ConnectAsync(await plain.GetPortAsync(), 5);
+        foreach (var filters in Enumerable.Range(0, 4096).Select(static number => ($"{number}".PadRight(2048, 'x'), 0)).Chunk(64))
+        {
+            Assert.Equal(new byte[64], await client.SubscribeAsync(filters));
+        }
+
+        Assert.Equal(0x97, await client.SubscribeAsync("a"));
+        Assert.Equal(0, await client.SubscribeAsync("0".PadRight(2048, 'x')));
+        Assert.Equal(1, await ReadMetricAsync("mqtt.session_bytes", plain));
+    }
+
+    [Fact, Trait("Stage", "long")]
     public async Task With_too_many_sessions_away_only_known_clients_and_clean_sessions_are_let_in()
     {
         await using var small = new MqttServer { MoreMqtt = "max_sessions: 1" };

@@ -68,13 +68,11 @@ public sealed class NatsTests(SharedServer server)
         await Eventually.HoldsAsync(async () => (await importer.CreateJetStreamContext().GetStreamAsync(stream.Info.Config.Name!)).Info.State.Messages == 1);
     }
 
-    /// <summary>v3 4.8.0-2.</summary>
     [Theory, InlineData(4), InlineData(5)]
-    public async Task A_message_is_in_the_stream_that_captures_it_before_its_acknowledgement_and_has_none_if_that_refuses(int version)
+    public async Task A_message_is_in_the_stream_that_captures_it_before_its_acknowledgement(int version)
     {
         await using var nats = await server.ConnectNatsAsync();
-        var stream = await nats.CreateJetStreamContext()
-            .CreateStreamAsync(new StreamConfig(_name, [$"{_name}.>"]) { MaxMsgs = 20, Discard = StreamConfigDiscard.New });
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig(_name, [$"{_name}.>"]));
         using var device = await ConnectAsync(server.Port, Hello.Lasting(version));
         for (var count = 1; count <= 20; count++)
         {
@@ -82,9 +80,18 @@ public sealed class NatsTests(SharedServer server)
             await stream.RefreshAsync();
             Assert.Equal(count, stream.Info.State.Messages);
         }
+    }
 
-        await device.SendAsync(device.EncodePublish($"{_name}/a", "too many", qos: 1, id: 1));
-        Assert.Equal(version == 5 ? 0x97 : null, await device.ExpectEndAsync());
+    [Fact]
+    public async Task A_message_is_retained_before_the_first_device_has_connected()
+    {
+        await using var nats = await server.ConnectNatsAsync("fresh:f@");
+        await nats.PublishAsync("interval", "60", new NatsHeaders { ["Nmqtt-Retain"] = "1" });
+        await nats.PingAsync();
+        using var device = await ConnectAsync(server.Port, new Hello { Login = ("fresh", "f") });
+        await device.PublishAsync("later", "", retain: true);
+        await device.SubscribeAsync("interval");
+        Assert.Equal("60", await device.TakeAsync());
     }
 
     [Fact]
@@ -124,6 +131,9 @@ public sealed class NatsTests(SharedServer server)
     {
         await using var nats = await server.ConnectNatsAsync();
         await using var requests = await SubscribeAsync(nats, _name);
+
+        // The ack of a stream is no answer.
+        await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig(_name, [_name]));
         using var device = await ConnectAsync(server.Port, 5);
         await device.SubscribeAsync($"{_name}/answers");
         foreach (var correlation in (byte[][])[[], [0x09, .. Binary([0, 1, 255])]])

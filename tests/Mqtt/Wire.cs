@@ -59,6 +59,8 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
 
     public void EndOutput() => socket.Client.Shutdown(SocketShutdown.Send);
 
+    public void Reset() => socket.Client.Close(timeout: 0);
+
     /// <summary>The next packet; null once the server has closed the connection.</summary>
     public async Task<(byte First, byte[] Body)?> ReadAsync()
     {

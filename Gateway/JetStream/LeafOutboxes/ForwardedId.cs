@@ -10,6 +10,8 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// </summary>
 internal static class ForwardedId
 {
+    public static ReadOnlySpan<byte> Header => "Bayou-Forwarded"u8;
+
     public static string Of(long outbox, StoredMessage message) =>
         string.Create(CultureInfo.InvariantCulture, $"{outbox:x}.{message.Sequence}.{message.Timestamp:x}");
 
@@ -20,9 +22,15 @@ internal static class ForwardedId
         return HeaderBlock.Rewrite(message.Headers, $"{name}: {Of(outbox, message)}\r\n", $"{name}:", "Bayou-Forwarded:", "Nats-Expected-");
     }
 
+    /// <summary>Builds the headers of the copy for MQTT sessions. A nats-server stores it as it is, so none of them may instruct a stream.</summary>
+    public static byte[] AddToCopy(long outbox, StoredMessage message) =>
+        HeaderBlock.Rewrite(message.Headers, $"Bayou-Forwarded: {Of(outbox, message)}\r\n", "Bayou-Forwarded:", "Bayou-Sender:", "Nats-");
+
+    public static byte[] Remove(ReadOnlySpan<byte> headers) => HeaderBlock.Rewrite(headers, "", "Bayou-Forwarded:");
+
     /// <summary>The id among the headers of a message that the hub has stored; null for none.</summary>
     public static string? Find(ReadOnlySpan<byte> headers) =>
-        HeaderBlock.FindText(headers, "Bayou-Forwarded"u8) ?? HeaderBlock.FindText(headers, "Nats-Msg-Id"u8);
+        HeaderBlock.FindText(headers, Header) ?? HeaderBlock.FindText(headers, "Nats-Msg-Id"u8);
 
     /// <summary>The sequence that an id names in this outbox; 0 for any other id.</summary>
     public static ulong SequenceIn(long outbox, string? id) =>

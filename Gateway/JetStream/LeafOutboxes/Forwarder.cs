@@ -2,6 +2,7 @@ using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
@@ -55,6 +56,11 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
                 search.End();
                 (storedCount, problem) = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
                 (length, isInDoubt) = problem is null ? (Math.Min(2 * length, maxInFlight), false) : (1, true);
+            }
+
+            if (storedCount > 0 && !await TrySendMqttCopiesAsync(hub, waiting[..storedCount], end))
+            {
+                (storedCount, problem) = (0, "the connection has ended before its copy for MQTT sessions");
             }
 
             if (storedCount > 0)
@@ -167,6 +173,34 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             Headers = ForwardedId.Add(outbox.Created, message),
             Payload = message.Payload,
         });
+    }
+
+    /// <summary>
+    /// Sends the copies from which the hub's MQTT sessions get messages of QoS 1 and 2, if it wants them; false if it may not have read them. They follow the
+    /// acks, so that a message that the hub goes on refusing is not copied with each try.
+    /// </summary>
+    private async Task<bool> TrySendMqttCopiesAsync(HubConnection hub, StoredMessage[] stored, CancellationToken end)
+    {
+        var isSent = false;
+        foreach (var message in stored)
+        {
+            // Sessions take a republished message as it comes.
+            if (HeaderBlock.Find(message.Headers, "Nmqtt-Pub"u8) is [(byte)'1' or (byte)'2'] && HeaderBlock.Find(message.Headers, "Nats-Stream"u8).IsEmpty)
+            {
+                byte[] subject = [.. SubjectRules.MqttCopyPrefix, .. message.EncodeSubject()];
+                var headers = ForwardedId.AddToCopy(outbox.Created, message);
+                isSent |= hub.Send(new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload }) is null;
+            }
+        }
+
+        if (!isSent)
+        {
+            return true;
+        }
+
+        hub.Flush();
+        await hub.SettleAsync().WaitAsync(end);
+        return hub.IsOurs;
     }
 
     /// <summary>Waits for the next acks; false if none comes. Waits again once the hub has read all messages, since the connection may be slow.</summary>

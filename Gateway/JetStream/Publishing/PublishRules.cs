@@ -72,6 +72,10 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         };
     }
 
+    /// <summary>Whether a message is too large even for the empty stream.</summary>
+    public bool NeverFits(in NewRecord message) => config is { MaxBytes: > 0, Discard: DiscardPolicy.New }
+        && Accounting.SizeInStream(message.Subject, message.Headers, message.Payload) > config.MaxBytes;
+
     private static bool IsLiteral(string subject) => SubjectNames.IsSubject(subject) && SubjectNames.IsLiteral(subject);
 
     private ReadOnlySpan<byte> Transform(ReadOnlySpan<byte> subject) => transform?.TryApply(subject, out var transformed) == true ? transformed : subject;

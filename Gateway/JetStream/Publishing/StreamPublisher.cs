@@ -43,9 +43,13 @@ internal sealed partial class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (_held is not { } held || !held.TryTake(message, this, ConnectionOf(message)))
+        if (StreamingConnection.IsReplyForOthers(message))
         {
-            Take(message);
+            Receive(message with { ReplyTo = default });
+        }
+        else
+        {
+            Receive(message);
         }
     }
 
@@ -131,9 +135,21 @@ internal sealed partial class StreamPublisher(
     }
 
     /// <summary>Answers a publish with an error. A refusal that cannot be sent to the publisher is counted and announced.</summary>
-    public void Refuse(in PublishedMessage message, ApiError error)
+    /// <param name="message">The message.</param>
+    /// <param name="error">The error.</param>
+    /// <param name="isFinal">Whether the same message would be refused again.</param>
+    public void Refuse(in PublishedMessage message, ApiError error, bool isFinal = true)
     {
-        ConnectionOf(message)?.NoteRefusal();
+        var sender = ConnectionOf(message);
+        if (isFinal && OnReadLoop(sender)?.Refusals is { } notes)
+        {
+            notes.Add(new RefusedPublish(notes.Ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: error.Description)) { IsFinal = true });
+        }
+        else
+        {
+            sender?.NoteRefusal();
+        }
+
         if (_rules.Config.NoAck || message.ReplyTo.IsEmpty)
         {
             backlog.CountRefused(_channel, 1, error.Description);
@@ -165,6 +181,14 @@ internal sealed partial class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
+    private void Receive(in PublishedMessage message)
+    {
+        if (_held is not { } held || !held.TryTake(message, this, ConnectionOf(message)))
+        {
+            Take(message);
+        }
+    }
+
     private void Take(in PublishedMessage message)
     {
         var rules = _rules;
@@ -194,6 +218,11 @@ internal sealed partial class StreamPublisher(
         else if (rules.Prepare(message, headers, out var stored) is { } refusal)
         {
             Refuse(message, refusal);
+        }
+        else if (rules.NeverFits(stored) && ConnectionOf(message)?.Refusals is not null)
+        {
+            // The leader would answer as for a full stream, and this sender would wait for room for ever.
+            Refuse(message, ApiErrors.StreamMessageExceedsMaximum);
         }
         else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo))
         {

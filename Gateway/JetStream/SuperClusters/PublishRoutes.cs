@@ -153,6 +153,12 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
                 }
             }
 
+            if (StreamingConnection.IsReplyForOthers(message))
+            {
+                routes.Send(route, message with { ReplyTo = default }, _address);
+                return;
+            }
+
             routes.Send(route, message, message is { Publisher: null, IsCaptured: false } ? _serverAddress : _address);
         }
 

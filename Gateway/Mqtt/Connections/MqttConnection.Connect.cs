@@ -52,10 +52,10 @@ internal sealed partial class MqttConnection
         }
 
         // These texts stay in memory with a closed connection, so they have the limit of a NATS client's CONNECT.
-        if (connect.ClientId.Length > _maxSubjectBytes || (connect.User?.Length ?? 0) + (connect.Password?.Length ?? 0) > _maxSubjectBytes)
+        if (connect.ClientId.Length > _maxSubjectBytes || connect.User?.Length > _maxSubjectBytes)
         {
             var reason = connect.ClientId.Length > _maxSubjectBytes ? ReasonCode.ClientIdentifierNotValid : ReasonCode.NotAuthorized;
-            throw new MqttException(reason, "the client's id or its credentials are longer than max_control_line");
+            throw new MqttException(reason, "the client's id or its user name is longer than max_control_line");
         }
 
         var clientId = connect.ClientId.Length > 0 ? connect.ClientId : Chance.NewGuid().ToString("N");
@@ -85,6 +85,8 @@ internal sealed partial class MqttConnection
             return;
         }
 
+        fresh = fresh with { Epoch = account.Stores.NewEpoch() };
+        (_fence, Sender.Refusals) = (RetainedMessages.FenceOf(fresh.Epoch), _refusals);
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
 
@@ -175,8 +177,9 @@ internal sealed partial class MqttConnection
         return _isVersion5 ? throw new MqttException(ReasonCode.NotAuthorized, "the user may not publish the will") : null;
     }
 
-    private bool MayBeWill(ReadOnlySpan<byte> subject) =>
-        !IsReserved(subject) && !subject.StartsWith("$JS."u8) && !subject.StartsWith("$SYS."u8) && Connection.Permissions?.AllowPublish(subject) != false;
+    /// <summary>The server says nothing below <c>$SYS.broker</c>, where a bridge of Mosquitto keeps its state.</summary>
+    private bool MayBeWill(ReadOnlySpan<byte> subject) => !IsReserved(subject) && !subject.StartsWith("$JS."u8)
+        && (!subject.StartsWith("$SYS."u8) || subject.StartsWith("$SYS.broker."u8)) && Connection.Permissions?.AllowPublish(subject) != false;
 
     private byte[] DescribeServer(ConnectPacket connect, SessionRecord session)
     {

@@ -33,7 +33,13 @@ internal sealed partial class MqttConnection
     /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
     private bool _needsSave;
 
-    /// <summary>The count of refusals when the round began.</summary>
+    /// <summary>Sends the retained messages, which so need not wait for the streams that capture other messages.</summary>
+    private StreamingConnection? _retainer;
+
+    /// <summary>The headers by which the store refuses this connection's retained messages once it is replaced; empty for none.</summary>
+    private string _fence = "";
+
+    /// <summary>The count of refusals without a ticket when the round began.</summary>
     private long _refusalCount;
 
     /// <summary>Whether the message that is being dispatched has been refused.</summary>
@@ -42,6 +48,8 @@ internal sealed partial class MqttConnection
     private bool HasOpenRound => _acks.Count > 0 || _held.Count > 0;
 
     private StreamingConnection Sender => StreamingConnection.Of(Connection);
+
+    private StreamingConnection Retainer => _retainer ??= new StreamingConnection(client.Reader) { Refusals = _refusals };
 
     public void RefusePublish() => _isRefused = true;
 
@@ -133,6 +141,11 @@ internal sealed partial class MqttConnection
             throw new MqttException(ReasonCode.QosNotSupported, "a message has QoS 2, which reject_qos2_publish forbids");
         }
 
+        if (_heldBack?.HasReceived(packetId) == true)
+        {
+            return null;
+        }
+
         var id = _session!.Receive(packetId);
         if (_isVersion5 && _session.ReceivedCount > ReceiveMaximum && id is not null)
         {
@@ -215,23 +228,27 @@ internal sealed partial class MqttConnection
         };
         _held.Add(held);
         _needsSave |= id is not null;
+        _refusals.Ticket = packet.Qos > 0 ? place : RetainedTicket;
         if (retainsFirst)
         {
-            _account!.Stores.Retained.Add(Sender, message.Subject, message);
+            _account!.Stores.Retained.Add(Retainer, message.Subject, message, _fence);
         }
 
         if (!isMapped && IsBirth(message.Subject))
         {
             var certificate = held with { Subject = [.. "$sparkplug.certificates."u8, .. message.Subject], Headers = MqttHeaders.Plain(0), Qos = 0, Id = [] };
-            _account!.Stores.Retained.Add(Sender, certificate.Subject, certificate.ToMessage(Connection));
+            _account!.Stores.Retained.Add(Retainer, certificate.Subject, certificate.ToMessage(Connection), _fence);
             _held.Add(certificate with { Retains = false });
         }
+
+        _refusals.Ticket = RefusalNotes.NoTicket;
     }
 
     private PublishOutcome Publish(in PublishedMessage message, byte qos, int place, bool retains, ReadOnlySpan<byte> id)
     {
-        _isRefused = false;
-        var outcome = _account!.Stores.Publish(Connection.Dispatcher, message, retains, id);
+        (_isRefused, _refusals.Ticket) = (false, qos > 0 ? place : RefusalNotes.NoTicket);
+        var outcome = _account!.Stores.Publish(Connection.Dispatcher, message, retains, id, _fence);
+        _refusals.Ticket = RefusalNotes.NoTicket;
         if (_isRefused)
         {
             NoteRefusal(qos, place);
@@ -263,30 +280,22 @@ internal sealed partial class MqttConnection
 
         try
         {
+            List<RefusedPublish>? waiting = null;
             if (_held.Count > 0 || _needsSave)
             {
-                await Task.WhenAll(WhenStoredAsync(), _needsSave ? _session!.SaveAsync() : Task.CompletedTask);
+                await Task.WhenAll(WhenRetainedAsync(), WhenStoredAsync(), _needsSave ? _session!.SaveAsync() : Task.CompletedTask);
+                TakeRefusals(ref waiting);
                 PublishHeld();
             }
 
-            // A client that expects no acknowledgement does not wait for the streams that capture its messages.
-            if (_acks.Count > 0)
-            {
-                await WhenStoredAsync();
-            }
-
-            foreach (var packetId in _received)
-            {
-                _session!.Confirm(packetId);
-            }
-
-            var isFlushOwed = false;
-            foreach (var ack in _acks)
-            {
-                isFlushOwed |= _output!.Append(ack);
-            }
-
-            _output!.Flush(isFlushOwed);
+            await WhenStoredAsync();
+            TakeRefusals(ref waiting);
+            Answer(waiting);
+        }
+        catch
+        {
+            _isInDoubt = true;
+            throw;
         }
         finally
         {
@@ -308,15 +317,39 @@ internal sealed partial class MqttConnection
         Connection.Dispatcher.Flush();
     }
 
-    /// <summary>Waits until all that the client has published is stored. Nothing else is published meanwhile, so counting the answers is enough.</summary>
-    /// <exception cref="MqttException">Something is not stored. The client is not told what, and sends all that is not acknowledged again.</exception>
+    /// <summary>Waits until the streams have answered all that the client has published, if the client waits for that too.</summary>
+    /// <exception cref="MqttException">A message is not stored, and it is not known which. The client sends all that is not acknowledged again.</exception>
     private async Task WhenStoredAsync()
     {
         _account!.Stores.SendTouched(Sender);
+        if (_acks.Count == 0)
+        {
+            return;
+        }
+
         await Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
         if (Sender.RefusalCount != _refusalCount)
         {
-            throw new MqttException(ReasonCode.QuotaExceeded, "a stream has not stored a message, which is therefore not acknowledged");
+            throw new MqttException(ReasonCode.QuotaExceeded, "a stream in another cluster is out of reach, or on its way there");
+        }
+    }
+
+    private async Task WhenRetainedAsync()
+    {
+        if (_retainer is null)
+        {
+            return;
+        }
+
+        _account!.Stores.SendTouched(_retainer);
+        try
+        {
+            await _retainer.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
+        }
+        catch (TimeoutException) when (_acks.Count == 0)
+        {
+            // The round has only messages of QoS 0, whose subscribers get them without the store.
+            _isInDoubt = true;
         }
     }
 

@@ -21,6 +21,9 @@ internal sealed partial class MqttConnection
     /// <summary>Each level of each filter takes a node in the indexes of all servers, also while the client is away.</summary>
     private const int MaxFilterLevels = 64;
 
+    /// <summary>Limit on all filters of a session together. They are stored in one message, which every server reads.</summary>
+    private const int MaxSessionFilterBytes = 8 << 20;
+
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
     {
         var record = (SubscriptionRecord)subscription.Options!;
@@ -125,7 +128,7 @@ internal sealed partial class MqttConnection
         var all = new OrderedDictionary<string, SessionSubscription>(
             session.Subscriptions.Select(static one => KeyValuePair.Create(one.Record.Filter, one)), StringComparer.Ordinal);
         List<SessionSubscription> wantRetained = [];
-        var levels = all.Keys.Sum(CountLevels);
+        var (levels, bytes) = (all.Keys.Sum(CountLevels), all.Keys.Sum(static filter => Encoding.UTF8.GetByteCount(filter)));
         session.Pause();
         var results = packet.Filters.ConvertAll(requested =>
         {
@@ -153,6 +156,13 @@ internal sealed partial class MqttConnection
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session's filters have as many levels as mqtt.max_subscriptions allows");
             }
 
+            var addedBytes = former is null ? Encoding.UTF8.GetByteCount(record.Filter) : 0;
+            if (former is null && bytes + addedBytes > MaxSessionFilterBytes)
+            {
+                CountLimit("mqtt.session_bytes");
+                return Refuse(record, ReasonCode.QuotaExceeded, $"the session's filters would have more than {MaxSessionFilterBytes} bytes");
+            }
+
             if (Listen(record, out var subscription) is not ReasonCode.Success and var refusal)
             {
                 return refusal;
@@ -160,6 +170,7 @@ internal sealed partial class MqttConnection
 
             all[record.Filter] = subscription!;
             levels += former is null ? CountLevels(record.Filter) : 0;
+            bytes += addedBytes;
             if (subscription!.Filter.Group is not null)
             {
                 if (record.Qos > 0 && SessionSubscription.InboxOf(_key!, end) is var inbox)

@@ -19,6 +19,12 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     /// <summary>The limit for packets without a payload, and for CONNECT, whose will has a limit of its own.</summary>
     private const int MaxControlBytes = 256 << 10;
 
+    /// <summary>The least time for CONNECT, unless <c>mqtt</c> sets one. A cellular modem takes several seconds.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long a new connection waits for the packets of the one that it replaces.</summary>
+    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
+
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile int _maxPayloadBytes;
     private volatile int _maxSubjectBytes;
@@ -59,7 +65,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     public void Begin()
     {
-        var timeout = TimerRange.Fit(Options.Mqtt.AuthTimeout ?? Options.AuthTimeout);
+        var timeout = TimerRange.Fit(Options.Mqtt.AuthTimeout ?? (Options.AuthTimeout > ConnectTimeout ? Options.AuthTimeout : ConnectTimeout));
         _timer = Time.CreateTimer(static state => ((MqttConnection)state!).OnElapsed(), this, timeout, Timeout.InfiniteTimeSpan);
     }
 
@@ -161,6 +167,12 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
             _ended.TrySetResult();
         }
 
+        if (_connect?.Password?.Length > _maxSubjectBytes)
+        {
+            // The options stay in memory with a closed connection.
+            Connection.Options = Connection.Options with { Password = null, AuthToken = null, Jwt = null };
+        }
+
         var code = _reason >= 0 ? (ReasonCode)_reason : ReasonOf(reason);
         var last = !_isAccepted ? (_isAnswerable ? PacketWriter.ConnAck(_isVersion5, code) : []) : _isVersion5 ? PacketWriter.Disconnect(code) : [];
         if (code != ReasonCode.Success && last.Length <= (_connect?.MaximumPacketSize ?? uint.MaxValue))
@@ -173,6 +185,18 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     {
         Close(reason);
         return _ended.Task;
+    }
+
+    async Task ISessionOwner.HandOverAsync()
+    {
+        // A DISCONNECT may wait behind messages that are being stored.
+        if (_session is not null)
+        {
+            await client.Reader.WhenIdleAsync().WaitAsync(HandOverTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Close(ReasonCode.SessionTakenOver);
+        await _ended.Task;
     }
 
     public void Dispose()
@@ -272,12 +296,14 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         _request = null;
         await ContinueAsync();
         _isBusy = true;
+        var isSettled = !_isInDoubt && _heldBack is not { IsBusy: true };
+        _heldBack?.Stop();
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);
         await session.StopAsync();
         await LeaveSharesAsync(session);
         try
         {
-            await _account!.Owners.LeaveAsync(session, exception => LogNotSaved(logger, Connection, Describe(exception)));
+            await _account!.Owners.LeaveAsync(session, isSettled, exception => LogNotSaved(logger, Connection, Describe(exception)));
         }
         catch (MqttException exception) when (exception.Reason == ReasonCode.SessionTakenOver)
         {

@@ -4,6 +4,7 @@ using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Clients;
+using Bayou.Gateway.JetStream.LeafOutboxes;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -39,6 +40,9 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
     public static byte[] CopySubjects => [.. SubjectRules.MqttCopyPrefix, (byte)'>'];
 
+    /// <summary>Says whether all servers know the headers of a fence. An older one would show them to devices as properties of the retained message.</summary>
+    public required Func<bool> AllKnowFences { private get; init; }
+
     public Account Account { get; }
 
     public MqttStreams Streams { get; }
@@ -67,7 +71,9 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <param name="message">The message.</param>
     /// <param name="retains">Whether it is to be retained.</param>
     /// <param name="id">The id by which the log recognises a repetition; empty for none.</param>
-    public PublishOutcome Publish(MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default)
+    /// <param name="fence">The <see cref="RetainedMessages.FenceOf"/> of a device's connection; empty for none.</param>
+    public PublishOutcome Publish(
+        MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default, string fence = "")
     {
         var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
         dispatcher.MappedTo = mapped;
@@ -84,7 +90,7 @@ internal sealed class AccountStores : IInternalSubscriber
         dispatcher.RememberTouched(this);
         if (retains)
         {
-            Retained.Add(sender, subject, message);
+            Retained.Add(sender, subject, message, fence);
         }
 
         if (isLogged)
@@ -96,11 +102,17 @@ internal sealed class AccountStores : IInternalSubscriber
         return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
     }
 
+    /// <summary>Draws a <see cref="SessionRecord.Epoch"/>; 0 while no fence can be set.</summary>
+    public long NewEpoch() => AllKnowFences() && Retained.HasFences ? Chance.Random.NextInt64(1, long.MaxValue) : 0;
+
     /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
-    public Task PublishAsync(WillRecord will)
+    /// <param name="will">The will.</param>
+    /// <param name="epoch">The epoch in the stored session. The will is not retained if a later connection has fenced that.</param>
+    public Task PublishAsync(WillRecord will, long epoch)
     {
         var (dispatcher, subject) = (Account.Router.CreateDispatcher(isOfClient: true), Encoding.UTF8.GetBytes(will.Subject));
-        Publish(dispatcher, new PublishedMessage { Subject = subject, Headers = will.Headers, Payload = will.Payload }, MqttHeaders.IsRetained(will.Headers));
+        var message = new PublishedMessage { Subject = subject, Headers = will.Headers, Payload = will.Payload };
+        Publish(dispatcher, message, MqttHeaders.IsRetained(will.Headers), fence: RetainedMessages.FenceOf(epoch));
         dispatcher.Flush();
         return Task.WhenAll(Log.Stream.Server.WhenPublishesCompletedAsync(), Retained.WhenAnsweredAsync()).WaitAsync(PublishBacklog.Timeout, Time);
     }
@@ -137,7 +149,11 @@ internal sealed class AccountStores : IInternalSubscriber
         subject = message.Publisher is { Kind: ConnectionKind.Leaf } && Account.Router.Tree.IsMapped(subject) ? DrawDestination(subject) : subject;
         if (message.Publisher is { Kind: not ConnectionKind.Client } peer && MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
         {
-            AddToLog(StreamingConnection.Of(peer), subject, message with { ReplyTo = default }, id: []);
+            // The copy of a message from a leaf's outbox may come again after a broken connection.
+            var id = HeaderBlock.Find(message.Headers, ForwardedId.Header);
+            id = id.Length <= NewRecord.MaxNameBytes ? id : default;
+            var headers = id.IsEmpty ? message.Headers : ForwardedId.Remove(message.Headers);
+            AddToLog(StreamingConnection.Of(peer), subject, message with { ReplyTo = default, Headers = headers }, id);
         }
     }
 

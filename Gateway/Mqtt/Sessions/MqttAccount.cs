@@ -24,9 +24,11 @@ internal sealed partial class MqttAccount : IDisposable
     private readonly SharedCall<bool> _prepare;
     private volatile bool _isPrepared;
 
-    public MqttAccount(Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server)
+    public MqttAccount(
+        Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server, Func<bool> allKnowFences)
     {
-        (_api, _services, _prepare, Stores) = (api, services, new(MoveSessionsAsync), new AccountStores(account, streams, services));
+        (_api, _services, _prepare) = (api, services, new(MoveSessionsAsync));
+        Stores = new AccountStores(account, streams, services) { AllKnowFences = allKnowFences };
         Owners = new SessionOwners(Stores, server);
         Shares = new SharedSubscriptions(Stores, Owners, api, services.Logger);
         Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);

@@ -4,6 +4,7 @@ using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -36,7 +37,7 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
                 Close(account);
             }
 
-            return streams is null ? null : _open[account] = new MqttAccount(account, streams, api, services, settings, server);
+            return streams is null ? null : _open[account] = new MqttAccount(account, streams, api, services, settings, server, AllKnowFences);
         }
     }
 
@@ -89,4 +90,6 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
             new[] { streams.Sessions, streams.Log, streams.Retained }.Select(stream => api.Streams.Account.ReachAsync(stream.Name, stream.Version, Timeout)));
         return true;
     }
+
+    private bool AllKnowFences() => jetStream.Catalog.IsKnownToAll(FormatLevels.FencedDevices);
 }

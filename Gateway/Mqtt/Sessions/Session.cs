@@ -1,5 +1,6 @@
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -80,6 +81,9 @@ internal sealed partial class Session : IDisposable
         }
     }
 
+    /// <summary>Whether the end of the connection publishes a retained will without a delay.</summary>
+    public bool RetainsWillAtOnce => _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
+
     /// <summary>Completes when the session, as it is now, is stored.</summary>
     /// <exception cref="MqttException">It is not, or may not be.</exception>
     public Task SaveAsync() => _save.CallAsync();
@@ -129,6 +133,15 @@ internal sealed partial class Session : IDisposable
         lock (_gate)
         {
             _record = _record with { Will = keepsWill ? _record.Will : null, Expiry = expiry ?? _record.Expiry };
+        }
+    }
+
+    /// <summary>Notes that no retained message of this connection is on its way any more, so the next connection needs no fence.</summary>
+    public void EndEpoch()
+    {
+        lock (_gate)
+        {
+            _record = _record with { Epoch = 0 };
         }
     }
 

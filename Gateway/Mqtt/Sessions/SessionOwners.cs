@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Records.Retries;
@@ -16,6 +17,9 @@ internal interface ISessionOwner
 
     /// <summary>Ends the connection. Completes when the session is saved, and its will is published. Any thread.</summary>
     Task EndAsync(ReasonCode reason);
+
+    /// <summary>Ends the connection for a new one, once it has handled the packets that have arrived. Completes as <see cref="EndAsync"/>.</summary>
+    Task HandOverAsync();
 
     /// <summary>Takes the reply to one of the client's requests. On the thread of the responder.</summary>
     void Reply(string request, in PublishedMessage message);
@@ -90,7 +94,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             _owners[key] = owner;
         }
 
-        await (former?.EndAsync(ReasonCode.SessionTakenOver) ?? Task.CompletedTask);
+        await (former?.HandOverAsync() ?? Task.CompletedTask);
         for (var tries = 0; tries < MaxTries; tries++)
         {
             var stored = await stores.Sessions.ReadAsync(key);
@@ -99,15 +103,23 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
                 stored = await stores.Sessions.ReadAsync(key);
             }
 
+            await stores.Retained.FenceAsync(stored.Record);
             var now = stores.Sessions.Now;
             var earlier = stored.Record is { Server: not null } abandoned ? abandoned.Leave(now) : stored.Record;
             var isPresent = earlier is not null && !isCleanStart && !(earlier.End <= now);
-            var record = (isPresent ? earlier! : fresh).In(stores.Log.Id) with { Expiry = fresh.Expiry, Will = fresh.Will, Server = server, Left = 0 };
+            var record = (isPresent ? earlier! : fresh).In(stores.Log.Id) with
+            {
+                Expiry = fresh.Expiry,
+                Will = fresh.Will,
+                Epoch = fresh.Epoch,
+                Server = server,
+                Left = 0,
+            };
             if (await stores.Sessions.TryWriteAsync(key, stored.Version, record) is { } version)
             {
                 if (earlier?.Will is { } will && (!isPresent || earlier.WillDue <= now))
                 {
-                    await stores.PublishAsync(will);
+                    await stores.PublishAsync(will, record.Epoch);
                 }
 
                 return (new StoredSession(key, version, record), isPresent);
@@ -130,9 +142,15 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
     /// <summary>Saves the session of a connection that has ended. Only the server that could do so sees to the will, which thus comes once.</summary>
     /// <param name="session">The session.</param>
+    /// <param name="isSettled">Whether the store has answered all retained messages of the connection, so that the next one needs no fence.</param>
     /// <param name="onFailed">Is told if a delayed will could not be published, which the sweeper then does.</param>
-    public async Task LeaveAsync(Session session, Action<Exception> onFailed)
+    public async Task LeaveAsync(Session session, bool isSettled, Action<Exception> onFailed)
     {
+        if (isSettled && !session.RetainsWillAtOnce)
+        {
+            session.EndEpoch();
+        }
+
         var record = await session.LeaveAsync();
         if (record.WillDue - record.Left is not { } delay)
         {
@@ -141,7 +159,13 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
         if (delay <= 0)
         {
-            await stores.PublishAsync(record.Will!);
+            await stores.PublishAsync(record.Will!, record.Epoch);
+            if (isSettled && record.Epoch != 0)
+            {
+                // Otherwise each broken connection would leave a fence in the stream for a day.
+                session.EndEpoch();
+                await session.SaveAsync();
+            }
         }
         else if (delay <= LongestTimerMilliseconds)
         {
@@ -150,12 +174,25 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     }
 
     /// <summary>Takes the will out of one version of a session and publishes it, unless the session has changed meanwhile.</summary>
-    public async Task PublishWillAsync(StoredSession session)
+    public Task PublishWillAsync(StoredSession session) => TryAbandonAsync(session, session.Record!, session.Record!.Will);
+
+    /// <summary>Replaces one version of a session by a record whose client is away, and fences its last connection; false if the session has changed.</summary>
+    /// <param name="session">The version to replace.</param>
+    /// <param name="record">The new record.</param>
+    /// <param name="will">Its will if that is due, which is then taken out and published.</param>
+    public async Task<bool> TryAbandonAsync(StoredSession session, SessionRecord record, WillRecord? will)
     {
-        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, session.Record! with { Will = null }) is not null)
+        // A retained will gets an epoch of its own, since that of the connection is fenced here.
+        var next = will is null ? record : record with { Will = null, Epoch = MqttHeaders.IsRetained(will.Headers) ? stores.NewEpoch() : record.Epoch };
+        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, next) is null)
         {
-            await stores.PublishAsync(session.Record.Will!);
+            return false;
         }
+
+        // The stream takes the fence and the will in this order. The will is in no record any more, so it must not wait for a fence that fails.
+        var fencing = stores.Retained.FenceAsync(record);
+        await Task.WhenAll(fencing, will is null ? Task.CompletedTask : stores.PublishAsync(will, next.Epoch));
+        return true;
     }
 
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
@@ -213,7 +250,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         // A connection that is still claiming the session has nothing to save, and may itself be waiting for the server that asks.
         if (Find(key) is { Version: > 0 } owner)
         {
-            await owner.EndAsync(ReasonCode.SessionTakenOver);
+            await owner.HandOverAsync();
         }
 
         stores.Publishers.SendWithHeaders(answer, headers: [], payload: []);

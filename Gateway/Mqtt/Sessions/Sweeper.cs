@@ -198,22 +198,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     }
 
     /// <summary>Replaces one version of a session by a record whose client is away. If a connection still has the session, it ends.</summary>
-    private async Task<bool> AbandonAsync(StoredSession session, SessionRecord record)
+    private Task<bool> AbandonAsync(StoredSession session, SessionRecord record)
     {
         var now = stores.Sessions.Now;
         record = record.Server is null ? record : record.Leave(now);
-        var will = record.WillDue <= now ? record.Will : null;
-        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, will is null ? record : record with { Will = null }) is null)
-        {
-            return false;
-        }
-
-        if (will is not null)
-        {
-            await stores.PublishAsync(will);
-        }
-
-        return true;
+        return owners.TryAbandonAsync(session, record, record.WillDue <= now ? record.Will : null);
     }
 
     /// <summary>Removes messages that no session waits for; false if some are left for the next sweep.</summary>

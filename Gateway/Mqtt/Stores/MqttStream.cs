@@ -46,6 +46,9 @@ internal sealed class MqttStream : IPubAckWriter
 
     public StreamSettings Settings { get; }
 
+    /// <summary>Whether a refusal is one of this stream.</summary>
+    public bool HasRefused(RefusedPublish refused) => refused.Channel == _publisher;
+
     /// <summary>The sender of what the server stores of its own accord.</summary>
     public StreamingConnection Server { get; } = new();
 

@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
@@ -16,6 +18,9 @@ internal sealed class RetainedMessages(MqttStream stream)
     private const string Prefix = "$MQTT.rmsgs.";
     private const int PageLength = 256;
 
+    /// <summary>A server that stands still for longer than this can store an old retained message when it wakes.</summary>
+    private const string FenceHeaders = "NATS/1.0\r\nNats-TTL: 86400\r\n\r\n";
+
     private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
 
     private readonly SharedCall<ulong> _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
@@ -23,10 +28,39 @@ internal sealed class RetainedMessages(MqttStream stream)
     /// <inheritdoc cref="MessageLog.ReadEndAsync"/>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
 
+    /// <summary>Whether fences can be set. They must expire, which a stream of nats-server may not allow.</summary>
+    public bool HasFences => stream.Settings.AllowsTtl;
+
+    /// <summary>The headers with which a connection's retained messages are stored only until <see cref="FenceAsync"/>; empty for epoch 0.</summary>
+    public static string FenceOf(long epoch) =>
+        epoch == 0 ? "" : $"Nats-Expected-Last-Subject-Sequence: 0\r\nNats-Expected-Last-Subject-Sequence-Subject: {FenceSubjectOf(epoch)}\r\n";
+
+    /// <summary>Makes the stream refuse all further retained messages of a session's last connection, unless that has ended in good order.</summary>
+    public async Task FenceAsync(SessionRecord? session)
+    {
+        if (session is not { Epoch: not 0 and var epoch } || !HasFences)
+        {
+            return;
+        }
+
+        try
+        {
+            await stream.WriteAsync(Encoding.ASCII.GetBytes(FenceSubjectOf(epoch)), Encoding.ASCII.GetBytes(FenceHeaders), payload: []);
+        }
+        catch (MqttException exception) when (exception.IsStoreFull)
+        {
+            // A full stream of retained messages must not lock a device out. It goes on without the fence.
+        }
+    }
+
+    /// <summary>Whether a message was refused because its connection has been replaced.</summary>
+    public bool IsFenced(RefusedPublish refused) => stream.HasRefused(refused) && refused.Verdict.Reason == PublishRefusal.WrongLastSequence;
+
     /// <summary>Replaces the retained message of a subject. <see cref="MqttStream.Add"/> says when it leaves; null sends it for the server.</summary>
-    public void Add(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message)
+    public void Add(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message, string fence = "")
     {
         var headers = MqttHeaders.ToStored(message.Headers, replyTo: []);
+        headers = fence.Length == 0 ? headers : HeaderBlock.Rewrite(headers, fence);
         var life = message.Payload.IsEmpty ? 0 : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry);
         if (life is { } seconds && stream.Settings.AllowsTtl)
         {
@@ -53,6 +87,8 @@ internal sealed class RetainedMessages(MqttStream stream)
     /// <summary>Reads a message again; null if it has been replaced.</summary>
     public async Task<StoredMessage?> ReadAsync(ulong sequence) => await stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
 
+    private static string FenceSubjectOf(long epoch) => string.Create(CultureInfo.InvariantCulture, $"fence.{epoch:x}");
+
     /// <summary>The message as it was published. nats-server has the QoS among the flags of the packet: in a header, or in JSON with the payload.</summary>
     private static StoredMessage Open(StoredMessage message)
     {
@@ -66,7 +102,8 @@ internal sealed class RetainedMessages(MqttStream stream)
         {
             Subject = message.Subject[Prefix.Length..],
             RawSubject = message.RawSubject?[Prefix.Length..],
-            Headers = ((flags >> 1) & 3) is (1 or 2) and var qos ? MqttHeaders.Plain(qos) : HeaderBlock.Rewrite(message.Headers, "", "Nats-TTL:"),
+            Headers = ((flags >> 1) & 3) is (1 or 2) and var qos ? MqttHeaders.Plain(qos)
+                : HeaderBlock.Rewrite(message.Headers, "", "Nats-TTL:", "Nats-Expected-"),
         };
     }
 

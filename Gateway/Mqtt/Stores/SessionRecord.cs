@@ -13,6 +13,9 @@ internal sealed record SessionRecord
     /// <summary>The id of the server that has the client's connection; null while the client is away.</summary>
     public string? Server { get; init; }
 
+    /// <summary>A random number for the last connection or its will, for as long as that may still store retained messages; otherwise 0.</summary>
+    public long Epoch { get; init; }
+
     /// <summary>Seconds that the session outlives a connection.</summary>
     public uint Expiry { get; init; }
 
@@ -64,7 +67,7 @@ internal sealed record SessionRecord
 
     /// <summary>The session once its connection has ended.</summary>
     public SessionRecord Leave(long now) => Expiry == 0
-        ? new SessionRecord { ClientId = ClientId, Will = Will }
+        ? new SessionRecord { ClientId = ClientId, Will = Will, Epoch = Epoch }
         : this with { Server = null, Left = now };
 }
 

@@ -76,8 +76,29 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
             JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord));
     }
 
-    private static StoredSession Decode(StoredMessage message) =>
-        new(message.Subject[Prefix.Length..], message.Sequence, JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord));
+    /// <summary>A message that is no session counts as one that has ended, so that it stops no sweep, and its client can replace it.</summary>
+    private StoredSession Decode(StoredMessage message)
+    {
+        SessionRecord? record = null;
+        var reason = "a part of it is missing";
+        try
+        {
+            record = JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord);
+        }
+        catch (JsonException exception)
+        {
+            reason = exception.Message;
+        }
+
+        if (record is not { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
+            || Array.Exists(record.Subscriptions, static one => one?.Filter is null))
+        {
+            LogUnreadable(logger, message.Sequence, stream.Settings.Name, reason);
+            record = new SessionRecord { ClientId = "" };
+        }
+
+        return new(message.Subject[Prefix.Length..], message.Sequence, record);
+    }
 
     /// <summary>Decodes a session, and puts it back if it points beyond what a restore has left.</summary>
     private async ValueTask<(StoredSession Session, bool IsPutBack)> CheckAsync(StoredMessage message)
@@ -107,6 +128,9 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         await TryWriteAsync(session.Key, session.Version, record);
         LogPutBack(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), log.Settings.Name, record.Position);
     }
+
+    [LoggerMessage(3438, LogLevel.Warning, "Message {Sequence} of {Stream} is no MQTT session, and its client begins a new one: {Reason}")]
+    private static partial void LogUnreadable(ILogger logger, ulong sequence, string stream, string reason);
 
     [LoggerMessage(3430, LogLevel.Warning, "MQTT session {Client} was ahead of the restored messages, and goes on in {Stream} after sequence {Sequence}")]
     private static partial void LogPutBack(ILogger logger, string client, string stream, ulong sequence);

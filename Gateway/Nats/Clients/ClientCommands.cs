@@ -107,6 +107,12 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             return ProtocolError.BadArguments;
         }
 
+        if (!command.Headers.IsEmpty && session.Dialects?.Prepare(Connection, command.Subject, command.Headers) is { } preparation)
+        {
+            session.Reader.Suspend(preparation);
+            return ProtocolError.Undecided;
+        }
+
         if (!session.Reader.Admits(command.Headers.Length + command.Payload.Length))
         {
             return ProtocolError.Undecided;

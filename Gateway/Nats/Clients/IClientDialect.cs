@@ -31,6 +31,9 @@ internal interface IClientDialects
     /// <summary>Makes the dialect of a client that has just connected.</summary>
     IClientDialect Open(ClientSession session);
 
+    /// <summary>Begins to make the stores that a NATS client's message needs; null if it need not wait. The task never fails.</summary>
+    Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers);
+
     /// <summary>
     /// Dispatches a NATS client's message if its headers ask for something of this protocol; null if they do not. On the read loop of the publisher.
     /// </summary>

@@ -33,10 +33,12 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
 
     /// <summary>Whether <see cref="MaySend"/> may differ among the subjects of a pattern.</summary>
     public bool Distinguishes(ReadOnlySpan<byte> pattern) =>
-        _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern) || fence.Forwarded.Overlap(pattern);
+        _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern) || fence.Forwarded.Overlap(pattern)
+        || (!fence.Forwarded.IsEmpty && (pattern.StartsWith("$MQTT."u8) || SubjectRules.BeginsWithWildcard(pattern)));
 
-    /// <summary>Whether the messages on a subject go to the other server only by way of an outbox.</summary>
-    public bool IsForwarded(ReadOnlySpan<byte> subject) => fence.Forwarded.Match(subject);
+    /// <summary>Whether the messages on a subject go to the other server only by way of an outbox. So do their copies for MQTT sessions.</summary>
+    public bool IsForwarded(ReadOnlySpan<byte> subject) =>
+        fence.Forwarded.Match(subject) || (SubjectRules.OriginalOf(subject) is { IsEmpty: false } original && fence.Forwarded.Match(original));
 
     /// <summary>
     /// Whether a message of the other server is for that side alone. Sending it is no violation: it may match a pattern of this side, and a nats-server

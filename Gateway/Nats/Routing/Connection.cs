@@ -211,6 +211,12 @@ public abstract class Connection : IPublisher
         {
             await Outbound.RunAsync();
         }
+        catch (Exception e) when (e is IOException or SocketException && _transport.Arrived is { } arrived)
+        {
+            // The read loop handles what the client has sent before it left, and then finds the end of the input.
+            arrived.NoteFailure(Protocol.ClosedReason.WriteError);
+            Outbound.Close();
+        }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
             Close(Protocol.ClosedReason.WriteError);

@@ -51,6 +51,10 @@ public sealed partial class ConnectionReader : IReadControl
     private bool _isPostponed;
     private TaskCompletionSource? _departure;
 
+    /// <summary>Whether the loop waits for bytes. Kept only with a <see cref="Sequel"/>.</summary>
+    private bool _isIdle;
+    private TaskCompletionSource? _idle;
+
     internal ConnectionReader(Connection connection, IConnectionTransport transport, IOperationParser parser, ConnectionServices services)
     {
         _connection = connection;
@@ -74,6 +78,13 @@ public sealed partial class ConnectionReader : IReadControl
     {
         var departure = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         return Interlocked.CompareExchange(ref _departure, departure, null) ?? departure;
+    }
+
+    /// <summary>Completes when all bytes that have arrived are handled, or the connection ends. Needs a <see cref="Sequel"/>, and works once.</summary>
+    internal Task WhenIdleAsync()
+    {
+        var idle = LazyInitializer.EnsureInitialized(ref _idle, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
+        return Volatile.Read(ref _isIdle) ? Task.CompletedTask : Task.WhenAny(idle.Task, _connection.Closing);
     }
 
     /// <summary>Counts a message that arrived.</summary>
@@ -132,7 +143,15 @@ public sealed partial class ConnectionReader : IReadControl
         {
             while (!_connection.IsClosed)
             {
-                var result = await input.ReadAsync();
+                var reading = input.ReadAsync();
+                if (Sequel is not null && !reading.IsCompleted)
+                {
+                    Interlocked.Exchange(ref _isIdle, true);
+                    Volatile.Read(ref _idle)?.TrySetResult();
+                }
+
+                var result = await reading;
+                _isIdle = false;
                 var buffer = result.Buffer;
                 if (_hold is { } hold && !buffer.IsEmpty)
                 {
@@ -161,7 +180,7 @@ public sealed partial class ConnectionReader : IReadControl
 
                 if (result.IsCompleted)
                 {
-                    _connection.NoteReason(_departure is not null ? ClosedReason.ServerShutdown : ClosedReason.ClientClosed);
+                    _connection.NoteReason(_departure is not null ? ClosedReason.ServerShutdown : _transport.Arrived?.Failure ?? ClosedReason.ClientClosed);
                     return;
                 }
             }

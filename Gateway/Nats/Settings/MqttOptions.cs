@@ -29,7 +29,7 @@ public sealed record MqttOptions
     /// <summary>Which of <see cref="GatewayOptions.Users"/> an MQTT client without credentials logs in as.</summary>
     public string? NoAuthUser { get; init; }
 
-    /// <summary>Time for CONNECT; null for that of other clients (<see cref="GatewayOptions.AuthTimeout"/>).</summary>
+    /// <summary>Time for CONNECT; null for 30 seconds, or <see cref="GatewayOptions.AuthTimeout"/> if that is longer.</summary>
     public TimeSpan? AuthTimeout { get; init; }
 
     /// <summary>Messages that are sent to a client before it acknowledges one (<c>max_ack_pending</c>). Default 1,024.</summary>
@@ -38,8 +38,8 @@ public sealed record MqttOptions
     /// <summary>Messages that may wait for one session; the oldest are dropped beyond that (<c>max_waiting</c>). Default 100,000.</summary>
     public int MaxWaiting { get; init; } = 100_000;
 
-    /// <summary>Topic filters of one session (<c>max_subscriptions</c>). Default 1,024.</summary>
-    public int MaxSubscriptions { get; init; } = 1024;
+    /// <summary>Topic filters of one session (<c>max_subscriptions</c>). Default 50,000.</summary>
+    public int MaxSubscriptions { get; init; } = 50_000;
 
     /// <summary>Sessions that are away in an account, at which no further one may outlive its connection (<c>max_sessions</c>). Default 1,000,000.</summary>
     public int MaxSessions { get; init; } = 1_000_000;

@@ -11,6 +11,9 @@ internal interface IConnectionTransport : IOutboundTransport
 
     PipeReader Input { get; }
 
+    /// <summary>Null if a broken socket ends the input with an exception, and without the bytes that are still unread.</summary>
+    ArrivedInput? Arrived => null;
+
     /// <summary>Makes a pending read return at once. Any thread.</summary>
     void CancelRead();
 

@@ -27,11 +27,14 @@ internal sealed class KestrelTransport : IConnectionTransport
         _output = context.Transport.Output;
         var isPlain = context.Features.Get<ITlsHandshakeFeature>() is null;
         _socket = isPlain ? context.FindSocket() : null;
+        Arrived = context.Features.Get<ArrivedInput>();
     }
 
     public IPEndPoint? RemoteEndPoint => _context.RemoteEndPoint as IPEndPoint;
 
     public PipeReader Input => _context.Transport.Input;
+
+    public ArrivedInput? Arrived { get; }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => _socket is null ? WriteToPipeAsync(bytes) : _socket.SendAllAsync(bytes);
 

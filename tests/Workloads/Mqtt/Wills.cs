@@ -62,8 +62,7 @@ public sealed class Wills(Fleet fleet)
 
             if (connection.Ending == Ending.Goodbye)
             {
-                var isBusy = endedAt - connection.LastBusyAt < TimeSpan.FromMilliseconds(50);
-                Report(isBusy ? "comes after a goodbye, which waited behind other packets" : "comes after a goodbye", post.Message);
+                Report("comes after a goodbye", post.Message);
             }
             else if (connection.Ending != Ending.ByServer && seenAt < endedAt)
             {

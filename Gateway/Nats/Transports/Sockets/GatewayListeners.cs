@@ -89,6 +89,7 @@ internal sealed class GatewayListeners(
             {
                 Refusals = refusals,
                 NeverWaits = known == _cluster,
+                KeepsInput = known == _client || known == _webSocket || known == _mqtt,
             };
             known.TrySetResult(listener);
             return listener;

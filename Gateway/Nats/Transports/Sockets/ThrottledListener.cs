@@ -30,6 +30,9 @@ internal sealed partial class ThrottledListener(
     /// <summary>Whether callers get a slot even if other ports have taken all. A <see cref="HandshakeLimiter"/> must limit them.</summary>
     public bool NeverWaits { get; init; }
 
+    /// <summary>Whether connections get an <see cref="ArrivedInput"/>.</summary>
+    public bool KeepsInput { get; init; }
+
     /// <summary>The configured address with the bound port. A dual-stack socket would report a different address.</summary>
     public EndPoint EndPoint => inner.EndPoint is IPEndPoint bound ? new IPEndPoint(configured.Address, bound.Port) : inner.EndPoint;
 
@@ -48,6 +51,11 @@ internal sealed partial class ThrottledListener(
             {
                 room.Release();
             }
+        }
+
+        if (accepted is not null && KeepsInput)
+        {
+            ArrivedInput.Keep(accepted);
         }
 
         if (accepted?.RemoteEndPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } caller)

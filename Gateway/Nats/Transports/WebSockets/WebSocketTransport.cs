@@ -26,6 +26,8 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
 
     public PipeReader Input => _received.Reader;
 
+    public ArrivedInput? Arrived => IsOfLeaf ? null : connection.Arrived;
+
     /// <summary>Credentials in cookies, for a client that sends none itself.</summary>
     public ConnectOptions Cookies => cookies;
 
@@ -76,7 +78,8 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
         }
         catch (Exception e) when (IsEnd(e))
         {
-            failure = new IOException(e.Message, e);
+            Arrived?.NoteFailure(ClosedReason.ReadError);
+            failure = Arrived is null ? new IOException(e.Message, e) : null;
         }
 
         await output.CompleteAsync(failure);

@@ -16,7 +16,7 @@ internal static class MqttSchema
         Set<string>("token", Option.String, (m, value) => m with { AuthToken = value })
             .Means("Token that MQTT clients must send as their password.").Secret("Gateway.Mqtt.AuthToken"),
         Set<TimeSpan>("timeout", Option.Seconds, (m, value) => m with { AuthTimeout = value == TimeSpan.Zero ? null : value })
-            .Means("Seconds an MQTT client has to send CONNECT. Default: `timeout` of the other clients."));
+            .Means("Seconds an MQTT client has to send CONNECT. Default: 30, or `timeout` of the other clients if that is longer."));
 
     private static readonly OptionSchema<ServerOptions> Keys = new(
         Option.Checked<ServerOptions>("listen", OptionType.Address, SetListen)
@@ -37,7 +37,7 @@ internal static class MqttSchema
             .Means("Messages that may wait for one session. Beyond that, its oldest ones are dropped.", "100000")
             .Reloads("Gateway.Mqtt.MaxWaiting", "MQTT max_waiting"),
         Set<int>("max_subscriptions", Option.Int32, (m, value) => m with { MaxSubscriptions = value }).Within(1, ushort.MaxValue)
-            .Means("Topic filters of one session.", "1024").Reloads("Gateway.Mqtt.MaxSubscriptions", "MQTT max_subscriptions"),
+            .Means("Topic filters of one session.", "50000").Reloads("Gateway.Mqtt.MaxSubscriptions", "MQTT max_subscriptions"),
         Set<int>("max_sessions", Option.Int32, (m, value) => m with { MaxSessions = value }).Within(1, int.MaxValue)
             .Means("Sessions of an account whose clients are away. At this number, a new client is refused if it asks for a session that lasts.", "1000000")
             .Reloads("Gateway.Mqtt.MaxSessions", "MQTT max_sessions"),

@@ -40,9 +40,6 @@ public sealed class MqttConnection
     /// <summary>Whether the client has held an acknowledgement back, behind which the server may keep other messages.</summary>
     public bool WasSlow { get; internal set; }
 
-    /// <summary>When a packet other than a ping or a DISCONNECT was last sent or received.</summary>
-    public TimeSpan LastBusyAt { get; private set; }
-
     /// <summary>Whether the socket is open, as it may still be after the client has <see cref="Ending.Forsaken">forsaken</see> it.</summary>
     public bool IsSocketOpen => _wire.IsOpen;
 
@@ -94,7 +91,6 @@ public sealed class MqttConnection
     {
         if (EndedAt is null)
         {
-            LastBusyAt = kind == PacketKind.Disconnect ? LastBusyAt : World.Now;
             Speak($"sends {kind} {about}");
             Write(kind, body, kind is PacketKind.PubRel or PacketKind.Subscribe or PacketKind.Unsubscribe ? 2 : flags);
         }
@@ -168,7 +164,6 @@ public sealed class MqttConnection
     private void OnPacket(PacketKind kind, int flags, PacketReader body)
     {
         World.Usage.NotePacket("MQTT", kind.ToString());
-        LastBusyAt = kind == PacketKind.PingResp ? LastBusyAt : World.Now;
         switch (kind)
         {
             case PacketKind.ConnAck when AcceptedAt is null:

@@ -28,6 +28,7 @@ internal sealed class VirtualConnection : DefaultConnectionContext
         _socket = socket;
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (socket.LocalEndPoint, socket.RemoteEndPoint, _closed.Token);
         Transport = new Pipes(_input.Reader, _output.Writer);
+        Application = new Pipes(_output.Reader, _input.Writer);
         Features.Set<ISocket>(socket);
         (_receiving, _sending) = (ReceiveAsync(), SendAsync());
     }
@@ -77,7 +78,7 @@ internal sealed class VirtualConnection : DefaultConnectionContext
             failure = Translate(exception);
         }
 
-        await _input.Writer.CompleteAsync(_closeReason ?? failure);
+        await Application!.Output.CompleteAsync(_closeReason ?? failure);
         await _closed.CancelAsync();
     }
 

@@ -1,0 +1,65 @@
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
+
+namespace Bayou.Gateway.Channels;
+
+/// <summary>A publish that a channel has not stored.</summary>
+/// <param name="Ticket">The <see cref="RefusalNotes.Ticket"/> under which it was published.</param>
+/// <param name="Verdict">Why. The reason is <see cref="PublishRefusal.None"/> if it was not sent, because it must not overtake one that is held back.</param>
+/// <param name="Channel">The way to its channel; null if it cannot be sent there again.</param>
+/// <param name="Message">The message, if it has a <paramref name="Channel"/>.</param>
+public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, ChannelPublisher? Channel = null, HeldRecord? Message = null)
+{
+    /// <summary>Whether the channel's rules forbid this very message, so that no later try can succeed.</summary>
+    public bool IsFinal { get; init; } = Verdict.Reason is PublishRefusal.WrongLastSequence or PublishRefusal.WrongLastMessageId
+        or PublishRefusal.RollupNotAllowed or PublishRefusal.Sealed or PublishRefusal.CounterBroken or PublishRefusal.NoSchedule
+        or PublishRefusal.DuplicateInBatch or PublishRefusal.ExpectationInBatch or PublishRefusal.RollupInBatch;
+
+    /// <summary>Whether it is surely not stored, and can be sent again until the channel has room.</summary>
+    public bool CanWait => Channel is not null && Verdict.Reason is PublishRefusal.None or PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes
+        or PublishRefusal.TooManyOfSubject or PublishRefusal.AccountFull or PublishRefusal.DiskNearlyFull;
+}
+
+/// <summary>Collects the refusals of a sender whose protocol has no inbox for each ack, so that each can be traced to its message.</summary>
+public sealed class RefusalNotes
+{
+    /// <summary>The ticket of a message whose refusal is only counted.</summary>
+    public const int NoTicket = -1;
+
+    private readonly Lock _gate = new();
+    private List<RefusedPublish>? _refused;
+    private volatile ChannelPublisher[] _heldChannels = [];
+
+    /// <summary>Stands for the message that is being published. On the sender's read loop only.</summary>
+    public int Ticket { get; set; } = NoTicket;
+
+    /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
+    public bool IsRepeating { get; init; }
+
+    /// <summary>Names the channels for which the sender holds messages back. Its later ones are noted here too, and not sent. Any thread.</summary>
+    public void HoldBack(ChannelPublisher[] channels) => _heldChannels = channels;
+
+    /// <summary>Any thread.</summary>
+    public void Add(RefusedPublish refused)
+    {
+        if (refused.Ticket != NoTicket)
+        {
+            lock (_gate)
+            {
+                (_refused ??= []).Add(refused);
+            }
+        }
+    }
+
+    /// <summary>Takes the refusals since the last call, those of each channel in their order; null for none. Any thread.</summary>
+    public List<RefusedPublish>? TakeAll()
+    {
+        lock (_gate)
+        {
+            (var all, _refused) = (_refused, null);
+            return all;
+        }
+    }
+
+    internal bool IsHeldBack(ChannelPublisher channel) => _heldChannels is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
+}

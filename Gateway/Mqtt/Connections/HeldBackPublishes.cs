@@ -1,0 +1,206 @@
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Records.Retries;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>The connection whose publishes are held back.</summary>
+internal interface IHeldPublisher
+{
+    /// <summary>Judges a refusal that no further try will mend, and returns the reason for the message's acknowledgement.</summary>
+    /// <exception cref="MqttException">The connection must end.</exception>
+    ReasonCode Judge(RefusedPublish refused, bool isAcknowledged);
+
+    /// <summary>Sends the acknowledgement of a message that has waited.</summary>
+    void Acknowledge(AckPacket ack);
+
+    void Fail(Exception exception);
+}
+
+/// <summary>
+/// The messages of one client for which a stream has no room. Each is sent again, to that stream alone, until it is stored. Its acknowledgement waits for that,
+/// and so do all later ones, which must keep their order. The connection is read meanwhile, so its pings are answered. Any thread.
+/// </summary>
+internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clientNotes, TimeProvider time)
+{
+    public const int MaxCount = 4096;
+    public const int MaxBytes = 4 << 20;
+
+    private const int MaxBurst = 256;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly StreamingConnection _sender = new() { Refusals = new RefusalNotes { IsRepeating = true } };
+    private readonly List<Copy> _copies = [];
+    private readonly Queue<Answer> _answers = new();
+    private long _bytes;
+    private bool _isRunning;
+    private volatile bool _isStopped;
+
+    /// <summary>Whether an acknowledgement that is sent now would overtake one that waits.</summary>
+    public bool IsBusy => Volatile.Read(ref _isRunning);
+
+    /// <summary>Whether the PUBREC for a packet id waits here.</summary>
+    public bool HasReceived(ushort packetId)
+    {
+        lock (_gate)
+        {
+            return _answers.Any(answer => answer.Ack is { Kind: PacketKind.PubRec } ack && ack.Id == packetId);
+        }
+    }
+
+    /// <summary>Takes the acknowledgements of a round, and its messages that wait for room; false if too much waits already.</summary>
+    /// <param name="acks">The acknowledgements.</param>
+    /// <param name="waiting">The messages. A ticket is the index of an acknowledgement, or negative for a message without one.</param>
+    public bool TryAdd(List<AckPacket> acks, List<RefusedPublish> waiting)
+    {
+        lock (_gate)
+        {
+            if (Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes)
+            {
+                return false;
+            }
+
+            var answers = acks.ConvertAll(static ack => new Answer { Ack = ack });
+            answers.ForEach(_answers.Enqueue);
+            foreach (var refused in waiting)
+            {
+                var copy = new Copy(refused, refused.Ticket >= 0 ? answers[refused.Ticket] : null);
+                copy.Answer?.OpenCount += 1;
+                _copies.Add(copy);
+                _bytes += copy.Cost;
+            }
+
+            NameChannels();
+            if (!_isRunning)
+            {
+                _isRunning = true;
+                _ = Task.Run(RunAsync);
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Gives up what waits. It has no acknowledgement, so the client sends it again on its next connection.</summary>
+    public void Stop() => _isStopped = true;
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            var (backoff, length) = (new Backoff(FirstPause, LongestPause), 1);
+            while (TryChooseBurst(length, out var burst))
+            {
+                if (await TryStoreAsync(burst))
+                {
+                    (backoff, length) = (new Backoff(FirstPause, LongestPause), Math.Min(2 * length, MaxBurst));
+                }
+                else
+                {
+                    length = 1;
+                    await Task.Delay(backoff.Next(), time);
+                }
+            }
+        }
+        catch (Exception exception)
+        {
+            client.Fail(exception);
+        }
+    }
+
+    /// <summary>Sends the acknowledgements that are due, and chooses the oldest messages of each stream; false once nothing waits.</summary>
+    private bool TryChooseBurst(int length, out List<Copy> burst)
+    {
+        while (true)
+        {
+            Answer? due;
+            lock (_gate)
+            {
+                if (_isStopped || !_answers.TryPeek(out due) || due.OpenCount > 0)
+                {
+                    burst = _isStopped ? [] : [.. _copies.GroupBy(static copy => copy.Refused.Channel).SelectMany(copies => copies.Take(length))];
+                    _isRunning = burst.Count > 0 || _isStopped;
+                    return burst.Count > 0;
+                }
+            }
+
+            // It stays in the queue until it is sent, so that a repetition of its message is recognised.
+            client.Acknowledge(due.Ack);
+            lock (_gate)
+            {
+                _answers.Dequeue();
+            }
+        }
+    }
+
+    /// <summary>Sends messages again; false if one of them still finds no room.</summary>
+    private async Task<bool> TryStoreAsync(List<Copy> burst)
+    {
+        var notes = _sender.Refusals!;
+        foreach (var (ticket, copy) in burst.Index())
+        {
+            notes.Ticket = ticket;
+            _sender.OnPublishIssued(copy.Cost);
+            if (!copy.Refused.Channel!.TryAdd(_sender, copy.Refused.Message!.Message, ackInbox: []))
+            {
+                _sender.OnPublishRefused(copy.Cost);
+            }
+
+            copy.Refused.Channel.SendSoon();
+        }
+
+        await _sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, time);
+        var done = burst.ToHashSet();
+        foreach (var refused in notes.TakeAll() ?? [])
+        {
+            var copy = burst[refused.Ticket];
+            if (refused.CanWait)
+            {
+                done.Remove(copy);
+            }
+            else if (client.Judge(refused, isAcknowledged: copy.Answer is not null) is var reason && copy.Answer is { } answer)
+            {
+                answer.Ack = answer.Ack with { Reason = reason };
+            }
+        }
+
+        lock (_gate)
+        {
+            foreach (var copy in done)
+            {
+                copy.Answer?.OpenCount -= 1;
+                _bytes -= copy.Cost;
+            }
+
+            _copies.RemoveAll(done.Contains);
+            NameChannels();
+        }
+
+        return done.Count == burst.Count;
+    }
+
+    /// <summary>Under the lock.</summary>
+    private void NameChannels() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused.Channel!).Distinct()]);
+
+    /// <summary>A message as one stream is to store it.</summary>
+    private sealed class Copy(RefusedPublish refused, Answer? answer)
+    {
+        public RefusedPublish Refused => refused;
+
+        /// <summary>Null for a retained message of QoS 0.</summary>
+        public Answer? Answer => answer;
+
+        public int Cost { get; } = refused.Message!.Message.Cost;
+    }
+
+    private sealed class Answer
+    {
+        public AckPacket Ack { get; set; }
+
+        /// <summary>The streams that have yet to store its message.</summary>
+        public int OpenCount { get; set; }
+    }
+}

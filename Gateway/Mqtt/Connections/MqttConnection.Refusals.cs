@@ -1,0 +1,111 @@
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Mqtt.Packets;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>
+/// What becomes of a message that a stream does not store. One that can never pass is acknowledged, in version 5 with a reason. One that finds no room is held
+/// back. Only if the stream fails, and may have stored it, the connection ends, so that the client sends the message again. QoS 0 never ends a connection.
+/// </summary>
+internal sealed partial class MqttConnection : IHeldPublisher
+{
+    /// <summary>The ticket of a retained message of QoS 0. Those of QoS 1 and 2 are the places of their acknowledgements in the round.</summary>
+    private const int RetainedTicket = -2;
+
+    private readonly RefusalNotes _refusals = new();
+
+    /// <summary>Null until a stream has had no room.</summary>
+    private HeldBackPublishes? _heldBack;
+
+    /// <summary>Whether a retained message of this connection may still be on its way, although the connection has stopped waiting for it.</summary>
+    private volatile bool _isInDoubt;
+
+    public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
+    {
+        if (_account!.Stores.Retained.IsFenced(refused))
+        {
+            throw new MqttException(ReasonCode.SessionTakenOver, "another connection has had the session meanwhile");
+        }
+
+        _isInDoubt |= refused.Verdict.IsInDoubt;
+        return refused.IsFinal || !isAcknowledged ? ReasonCode.ImplementationSpecificError
+            : throw new MqttException(ReasonCode.QuotaExceeded, $"a stream has not stored a message: {PubAck.ErrorOf(refused.Verdict).Description}");
+    }
+
+    void IHeldPublisher.Acknowledge(AckPacket ack)
+    {
+        if (ack.Kind == PacketKind.PubRec)
+        {
+            EndReceiving(ack);
+        }
+
+        _output!.Flush(_output.Append(ack));
+    }
+
+    void IHeldPublisher.Fail(Exception exception) => Fail(exception);
+
+    /// <summary>Gives the messages that are refused for good their reasons, and adds those that wait for room to a list, which it makes if need be.</summary>
+    private void TakeRefusals(ref List<RefusedPublish>? waiting)
+    {
+        if (_refusals.TakeAll() is not { } all)
+        {
+            return;
+        }
+
+        foreach (var refused in all)
+        {
+            if (refused.CanWait)
+            {
+                (waiting ??= []).Add(refused);
+            }
+            else if (Judge(refused, isAcknowledged: refused.Ticket >= 0) is var reason && refused.Ticket >= 0)
+            {
+                _acks[refused.Ticket] = _acks[refused.Ticket] with { Reason = reason };
+            }
+        }
+    }
+
+    /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back.</summary>
+    private void Answer(List<RefusedPublish>? waiting)
+    {
+        if (waiting is not null || _heldBack is { IsBusy: true })
+        {
+            _heldBack ??= new HeldBackPublishes(this, _refusals, Time);
+            if (!_heldBack.TryAdd(_acks, waiting ?? []) && _acks.Count > 0)
+            {
+                CountLimit("mqtt.held_back");
+                throw new MqttException(
+                    ReasonCode.QuotaExceeded, $"{HeldBackPublishes.MaxCount} messages or {HeldBackPublishes.MaxBytes} bytes wait for room in a stream");
+            }
+
+            return;
+        }
+
+        var isFlushOwed = false;
+        foreach (var ack in _acks)
+        {
+            if (ack.Kind == PacketKind.PubRec && _received.Contains(ack.Id))
+            {
+                EndReceiving(ack);
+            }
+
+            isFlushOwed |= _output!.Append(ack);
+        }
+
+        _output!.Flush(isFlushOwed);
+    }
+
+    /// <summary>In version 5 a refusal ends the exchange of QoS 2. Otherwise the packet id is taken until its PUBREL.</summary>
+    private void EndReceiving(AckPacket ack)
+    {
+        if (_isVersion5 && ack.Reason >= ReasonCode.UnspecifiedError)
+        {
+            _session!.Release(ack.Id);
+        }
+        else
+        {
+            _session!.Confirm(ack.Id);
+        }
+    }
+}

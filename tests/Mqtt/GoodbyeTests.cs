@@ -1,0 +1,79 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Bayou.TestKit;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>Bytes that have arrived count, however their connection ends. The user of these clients has a rate, so that their packets wait.</summary>
+public sealed class GoodbyeTests(SharedServer server)
+{
+    private const int Count = 130;
+
+    private readonly string _name = UniqueName.Next("name");
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_goodbye_behind_other_packets_counts_after_a_reset_and_in_a_takeover(bool resets)
+    {
+        using var watcher = await ConnectAsync(await server.GetPortAsync());
+        await watcher.SubscribeAsync(_name);
+        var hello = new Hello { WillTopic = _name, Login = resets ? ("chatty", "c") : null };
+        using var sensor = await ConnectAsync(server.Port, hello);
+
+        // The acknowledgements meet a socket that is reset. Each SUBSCRIBE takes a write to the store.
+        await sensor.SendAsync(resets
+            ? [.. Enumerable.Range(1, Count).SelectMany(id => sensor.EncodePublish($"{_name}/reading", "", qos: 1, id))]
+            : [.. Enumerable.Range(1, 3).SelectMany(id => Packet(0x82, [.. Two(id), .. Text($"{_name}/{id}"), 1]))]);
+        await sensor.ReadAsync();
+        await sensor.SendAsync([.. sensor.EncodePublish(_name, "last"), 0xE0, 0]);
+        if (resets)
+        {
+            sensor.Reset();
+            Assert.Equal("last", await watcher.TakeAsync());
+        }
+
+        // The connection before has ended once this one is accepted.
+        using var next = await ConnectAsync(server.Port, new Hello { Id = hello.Id });
+        await next.PublishAsync(_name, "no will");
+        Assert.True(resets || await watcher.TakeAsync() == "last");
+        Assert.Equal("no will", await watcher.TakeAsync());
+    }
+
+    /// <summary>The next connection sets the fence only if the will may still be on its way.</summary>
+    [Theory, InlineData(0), InlineData(1)]
+    public async Task A_retained_will_names_the_fence_that_would_stop_it(byte delay)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        using var watcher = await ConnectAsync(server.Port);
+        await watcher.SubscribeAsync(_name);
+        var hello = Hello.Lasting(5) with { WillTopic = _name, IsWillRetained = true, WillProperties = [0x18, 0, 0, 0, delay] };
+        (await ConnectAsync(server.Port, hello)).Dispose();
+        Assert.Equal("gone", await watcher.TakeAsync());
+
+        const string Get = "$JS.API.DIRECT.GET.$MQTT_rmsgs";
+        await Eventually.HoldsAsync(async () => (await nats.RequestAsync<string>($"{Get}.$MQTT.rmsgs.{_name}")).Data == "gone");
+        var fence = (await nats.RequestAsync<string>($"{Get}.$MQTT.rmsgs.{_name}")).Headers!["Nats-Expected-Last-Subject-Sequence-Subject"].ToString();
+        Assert.StartsWith("fence.", fence, StringComparison.Ordinal);
+        using var next = await ConnectAsync(server.Port, Hello.Lasting(5) with { Id = hello.Id });
+        Assert.Equal(delay > 0, (await nats.RequestAsync<string>($"{Get}.{fence}")).Headers!.ContainsKey("Nats-Sequence"));
+    }
+
+    /// <summary>Also fails if Kestrel no longer has the property by which the server reaches its pipe.</summary>
+    [Fact]
+    public async Task The_last_message_of_a_nats_client_counts_after_a_reset()
+    {
+        using var watcher = await ConnectAsync(await server.GetPortAsync());
+        await watcher.SubscribeAsync($"{_name}/+");
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await client.ConnectAsync(IPAddress.Loopback, (await server.GetAsync()).Port);
+        await client.ReceiveAsync(new byte[4096]);
+        var many = string.Concat(Enumerable.Repeat($"PUB {_name} 0\r\n\r\n", Count));
+        await client.SendAsync(Encoding.ASCII.GetBytes($"CONNECT {{\"user\":\"chatty\",\"pass\":\"c\"}}\r\nPUB {_name}.a 5\r\nfirst\r\n{many}"));
+        Assert.Equal("first", await watcher.TakeAsync());
+        await client.SendAsync(Encoding.ASCII.GetBytes($"PUB {_name}.a 4\r\nlast\r\n"));
+        client.Close(timeout: 0);
+        Assert.Equal("last", await watcher.TakeAsync());
+    }
+}

@@ -1,0 +1,108 @@
+using Bayou.TestKit;
+using NATS.Client.JetStream;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>The refusal of a stream belongs to one message.</summary>
+public sealed class RefusalTests(SharedServer server)
+{
+    private readonly string _name = UniqueName.Next("name");
+
+    [Theory, InlineData(4, 1, 0), InlineData(4, 2, 0), InlineData(5, 1, 0x83), InlineData(5, 2, 0x83)]
+    public async Task A_message_that_can_never_pass_is_answered_and_harms_no_other(int version, int qos, int reason)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { MaxMsgSize = 2000, MaxBytes = 1000 });
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(version));
+        byte[] expectation = [0x26, .. Text("Nats-Expected-Last-Sequence"), .. Text("99")];
+        (string Payload, byte[]? Properties, int Reason)[] messages =
+        [
+            ("first", null, 0), (new('x', 3000), null, reason), (new('x', 1500), null, reason), ("expects", expectation, reason), ("last", null, 0),
+        ];
+        await device.SendAsync([.. messages.SelectMany((one, place) => device.EncodePublish(_name, one.Payload, qos, place + 1, properties: one.Properties))]);
+        foreach (var (place, message) in messages.Index())
+        {
+            Assert.Equal(message.Reason, await device.ExpectAckAsync(qos == 1 ? PubAck : PubRec, place + 1));
+        }
+
+        await device.PingAsync();
+        await stream.RefreshAsync();
+        Assert.Equal(version == 5 ? 2 : 3, stream.Info.State.Messages);
+    }
+
+    [Theory, InlineData(4, 1), InlineData(5, 2)]
+    public async Task Messages_wait_for_a_full_stream_in_their_order_and_subscribers_get_them_once(int version, int qos)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        using var watcher = await ConnectAsync(server.Port);
+        await watcher.SubscribeAsync($"{_name}/#");
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(version));
+        await device.PublishAsync(_name, "0");
+        for (var id = 1; id <= 5; id++)
+        {
+            await device.SendAsync(device.EncodePublish(_name, $"{id}", qos, id));
+            await device.PingAsync();
+        }
+
+        // Its answer must not overtake the others, although no stream captures it.
+        await device.SendAsync(device.EncodePublish($"{_name}/state", "6", qos, id: 6));
+        await device.PingAsync();
+        await stream.UpdateAsync(stream.Info.Config with { MaxMsgs = -1 });
+        for (var id = 1; id <= 6; id++)
+        {
+            Assert.Equal(0, await device.ExpectAckAsync(qos == 1 ? PubAck : PubRec, id));
+        }
+
+        await device.PublishAsync(_name, "7");
+        for (var number = 0; number <= 7; number++)
+        {
+            Assert.Equal($"{number}", await watcher.TakeAsync());
+        }
+
+        foreach (var (place, payload) in "0123457".Index())
+        {
+            var stored = await stream.GetAsync(new StreamMsgGetRequest { Seq = (ulong)place + 1 });
+            Assert.Equal([(byte)payload], stored.Message.Data.ToArray());
+        }
+    }
+
+    /// <summary>v3 4.8.0-2.</summary>
+    [Fact]
+    public async Task A_client_with_too_many_messages_that_wait_is_closed()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        await CreateAsync(nats, new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(server.Port, 5);
+        await device.PublishAsync(_name, "fills it");
+        await device.SendAsync([.. Enumerable.Range(1, 4096).SelectMany(id => device.EncodePublish(_name, "", qos: 1, id))]);
+        await device.PingAsync();
+        await device.SendAsync(device.EncodePublish(_name, "", qos: 1, id: 5000));
+        Assert.Equal(0x97, await device.ExpectEndAsync());
+    }
+
+    [Fact]
+    public async Task A_refused_message_of_qos_0_harms_no_other()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        await CreateAsync(nats, new() { MaxMsgs = 1 });
+        using var plug = await ConnectAsync(server.Port, 5);
+        await plug.PublishAsync(_name, "fills it");
+        for (var round = 1; round <= 10; round++)
+        {
+            await plug.SendAsync(
+                [.. plug.EncodePublish(_name, "refused"), .. plug.EncodePublish($"{_name}/state", $"{round}", qos: round % 2, round, flags: 1)]);
+            Assert.True(round % 2 == 0 || await plug.ExpectAckAsync(PubAck, round) == 0);
+        }
+
+        await plug.SubscribeAsync($"{_name}/state");
+        Assert.Equal("10", await plug.TakeAsync());
+    }
+
+    private ValueTask<INatsJSStream> CreateAsync(NatsClient nats, StreamConfig limits) =>
+        nats.CreateJetStreamContext().CreateStreamAsync(limits with { Name = _name, Subjects = [_name], Discard = StreamConfigDiscard.New });
+}
