@@ -85,7 +85,10 @@ public static class GatewayServices
         {
             services.TryAddSingleton(provider => new LocalInterest(options.Leaves.IsUsed, options.SuperCluster is { IsUsed: true, Name: var name }
                 ? new ReplyWays(name, provider.GetRequiredService<ServerIdentity>().Id, provider.GetRequiredService<TimeProvider>())
-                : null));
+                : null)
+            {
+                OffersLongAcks = options.Leaves.IsUsed && options.JetStream is { Domain: not null, HasLongAckSubjects: not false },
+            });
         }
 
         if (options.SuperCluster.IsUsed)

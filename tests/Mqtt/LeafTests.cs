@@ -29,6 +29,16 @@ public sealed class LeafTests
         await AssertEachMessageOnceAsync(edgePort, hubPort);
     }
 
+    [Fact]
+    public async Task Sessions_on_both_sides_of_a_leaf_get_each_message_once()
+    {
+        var leafPort = FreePort.Find();
+        await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };
+        await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\" }} ] }}" };
+
+        await AssertEachMessageOnceAsync(hubPort: await hub.GetPortAsync(), edgePort: await edge.GetPortAsync());
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("domain: west")]

@@ -61,13 +61,23 @@ internal sealed partial class JetStreamApi
             ? refusal.Error?.ErrorCode ?? 0
             : 0;
 
-    /// <summary>Takes the requests and acks for this domain from clusters that have another JetStream. Each goes to one of this domain's clusters.</summary>
-    private void OfferToOtherDomains(StreamingService service, string prefix)
+    /// <summary>
+    /// Takes requests and acks from clusters that have another JetStream, or none. Each goes to one of this domain's clusters. The fence of a connection lets
+    /// requests without a domain pass only from a cluster that has no JetStream.
+    /// </summary>
+    private void OfferToOtherClusters(StreamingService service)
     {
         const InterestScope Scope = InterestScope.NearestOfDomain;
-        service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), Scope, _router);
-        service.Keep($"$JS.ACK.{_domain}.>", new Acks(this), scope: Scope, router: _router);
-        Array.ForEach(BucketSubjects, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix), Scope)));
+        foreach (var prefix in Prefixes)
+        {
+            service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), Scope, _router);
+        }
+
+        service.Keep($"$JS.ACK.{_domain ?? "_"}.>", new Acks(this), scope: Scope, router: _router);
+        foreach (var prefix in Prefixes[1..])
+        {
+            Array.ForEach(BucketSubjects, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix), Scope)));
+        }
     }
 
     private string? FindHome(string stream) => Streams.Account.FindHome(stream);
@@ -202,13 +212,30 @@ internal sealed partial class JetStreamApi
             return Conclude(call, ApiAnswer.Refuse(request.Operation, ApiErrors.HomeNotAvail(home)));
         }
 
-        // The home has already made this cluster store the change. Load it now, since the client's next publish depends on it.
         if (request.Operation is ApiOperation.StreamCreate or ApiOperation.StreamUpdate or ApiOperation.StreamDelete && !ApiAnswer.IsRefusal(answer))
         {
-            await cluster.Stored.CatchUpAsync();
+            await LearnChangeAsync(cluster, home, request, answer);
         }
 
         return new ApiReply(default, answer);
+    }
+
+    /// <summary>
+    /// Loads a change that another cluster has made for a client of this one, since the client's next request or publish depends on it. The home has usually
+    /// made this cluster store it. It cannot while only the connection from here to there is up, so the list is fetched if it disagrees with the answer.
+    /// </summary>
+    private async Task LearnChangeAsync(SuperCluster cluster, string home, ApiSubject request, byte[] answer)
+    {
+        await cluster.Stored.CatchUpAsync();
+        var known = Streams.Account.FindElsewhere(request.Stream);
+        var isCurrent = request.Operation == ApiOperation.StreamDelete
+            ? known?.Home != home
+            : known is not null && ApiJson.TryRead<RestoreRequest>(answer, out var info) && known.Subjects.SequenceEqual(info.Config.Subjects ?? []);
+        if (!isCurrent)
+        {
+            // After the timeout the client still gets its answer, and the next comparison brings the list.
+            await cluster.Directory.RefreshAsync(home).WaitAsync(ListExchange.AnnounceTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Takes the acks of a backup's chunks and the chunks of a restore, or sends them to the cluster that waits for them.</summary>

@@ -44,6 +44,7 @@ internal sealed partial class JetStreamApi
     private readonly string _serverName;
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
+    private readonly bool _isInCluster;
     private readonly DirectGets _gets;
     private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
@@ -67,11 +68,14 @@ internal sealed partial class JetStreamApi
         {
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
         };
+        _isInCluster = options.Cluster is not null;
+        var (isAlwaysLong, isInRegion) = (options.JetStream.HasLongAckSubjects is true, catalog.SuperCluster is not null);
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
             Advisories = Advisories,
-            Place = options.JetStream.HasLongAckSubjects || catalog.SuperCluster is not null ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
-            IsAlwaysLong = options.JetStream.HasLongAckSubjects,
+            Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            IsAlwaysLong = isAlwaysLong,
+            IsLongForLeaves = _router.OffersLongAcks && !isAlwaysLong && !isInRegion,
             Marks = catalog.SuperCluster is null ? null : stream => Streams!.Account.FollowMark(stream),
             Acknowledge = AcknowledgeUpTo,
         };
@@ -115,11 +119,12 @@ internal sealed partial class JetStreamApi
     public ApiCounts Counts { get; }
 
     /// <summary>
-    /// Whether an ack in the short form, which names no domain, is for this JetStream. In a super-cluster such acks belong to deliveries of a server that
-    /// had not joined yet. They are taken only if no leaf and no other JetStream could have sent that delivery.
+    /// Whether an ack in the short form, which names no domain, is for this JetStream. With leaves it is only while this cluster writes that form. In a
+    /// super-cluster it belongs to a delivery of a server that had not joined yet, and is taken if no leaf and no other JetStream could have sent that.
     /// </summary>
-    private bool TakesShortAcks => !Receivers.IsAlwaysLong
-        && (_domain is null || SuperCluster is null || (!_router.HasLeaves && !SuperCluster.Calls.MeetsOtherJetStream));
+    private bool TakesShortAcks => Receivers.IsLongForLeaves
+        ? !_router.HasLongAcks
+        : !Receivers.IsAlwaysLong && (_domain is null || SuperCluster is null || (!_router.HasLeaves && !SuperCluster.Calls.MeetsOtherJetStream));
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
@@ -137,9 +142,9 @@ internal sealed partial class JetStreamApi
             service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
         }
 
-        if (SuperCluster is not null && _domain is not null)
+        if (SuperCluster is not null)
         {
-            OfferToOtherDomains(service, Prefixes[1]);
+            OfferToOtherClusters(service);
         }
 
         // Clients beyond a leaf write to a bucket under its domain, since the subjects of buckets do not pass a leaf connection.
@@ -155,7 +160,9 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of; null on a server without leaves.</summary>
-    public IDisposable? ExpectAcks(string stream) => _router.OfferToLeaves($"$JS.ACK.{Receivers.Place}{stream}.>");
+    public IDisposable? ExpectAcks(string stream) => Receivers.IsLongForLeaves && _isInCluster
+        ? _router.OfferToLeaves($"$JS.ACK.{Receivers.Place}{stream}.>", $"$JS.ACK.{stream}.>")
+        : _router.OfferToLeaves($"$JS.ACK.{Receivers.Place}{stream}.>");
 
     /// <summary>Answers a request that is handled elsewhere; without a handler it gets no responders.</summary>
     public void Answer(in PublishedMessage message, (ApiOperation Operation, Func<Task<object>> Handle)? request)

@@ -42,6 +42,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     /// <summary>Whether consumers without acks have the long subjects too, which the mirrors of nats-server before 2.14 cannot read.</summary>
     public bool IsAlwaysLong { get; init; }
 
+    /// <summary>Whether the subjects are long only because the server has leaves, and so only while its whole cluster takes them.</summary>
+    public bool IsLongForLeaves { get; init; }
+
     /// <summary>Returns a function that reads a stream's current mark, by the stream's name; null outside a super-cluster.</summary>
     public Func<string, Func<StreamMark>>? Marks { get; init; }
 
@@ -106,6 +109,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         var headers = PositionHeaders.Add(own.Bytes, stream.Name, original, message.Sequence, message.Timestamp, others);
         _replies.SendWithHeaders(subject, headers, hasHeadersOnly ? [] : payload.Bytes);
     }
+
+    private bool FallsBackToShort => IsLongForLeaves && !_router.HasLongAcks;
 
     private bool IsLong(ConsumerSettings consumer) => IsAlwaysLong || SettingsCodec.ConfigOf(consumer).AckPolicy != AckPolicy.None;
 
@@ -186,6 +191,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private readonly byte[] _inbox = Encoding.UTF8.GetBytes(inbox);
         private readonly MessageSubjects _subjects = new(channel.Value);
         private readonly byte[] _acks = AckSubject.PrefixOf((receivers.IsLong(consumer) ? receivers.Place : "") + consumer.Stream, consumer.Name);
+        private readonly byte[]? _shortAcks = receivers.IsLongForLeaves ? AckSubject.PrefixOf(consumer.Stream, consumer.Name) : null;
         private readonly ConsumerConfig _config = SettingsCodec.ConfigOf(consumer);
         private readonly Func<StreamMark>? _readMark = receivers.IsLong(consumer) ? receivers.Marks?.Invoke(consumer.Stream) : null;
         private StreamMark _mark;
@@ -329,10 +335,11 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 (_mark, _ending) = (mark, Encoding.UTF8.GetBytes($".{mark}"));
             }
 
-            var needed = _acks.Length + AckSubject.MaxNumberBytes + _ending.Length;
+            var prefix = receivers.FallsBackToShort ? _shortAcks! : _acks;
+            var needed = prefix.Length + AckSubject.MaxNumberBytes + _ending.Length;
             target = needed <= target.Length ? target : new byte[needed];
             var length = AckSubject.Write(
-                target, _acks, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending));
+                target, prefix, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending));
             _ending.CopyTo(target[length..]);
             return target[..(length + _ending.Length)];
         }
@@ -356,7 +363,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private Question Ask()
         {
             var number = Interlocked.Increment(ref receivers._questionCount);
-            var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{receivers.Place}{consumer.Stream}.{consumer.Name}.{number}");
+            var place = receivers.FallsBackToShort || (receivers.IsLongForLeaves && _config.AckPolicy == AckPolicy.None) ? "" : receivers.Place;
+            var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{place}{consumer.Stream}.{consumer.Name}.{number}");
 
             // The answer is routed by interest and may acknowledge messages, so a stream of the same name in another cluster must use another subject.
             subject += _readMark is null ? "" : $"-{_readMark()}";

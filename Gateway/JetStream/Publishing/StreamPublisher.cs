@@ -45,11 +45,15 @@ internal sealed partial class StreamPublisher(
     {
         if (StreamingConnection.IsReplyForOthers(message))
         {
-            Receive(message with { ReplyTo = default });
+            TakeOrHold(message with { ReplyTo = default });
+        }
+        else if (message.HasDeniedStoredSubject)
+        {
+            TakeOrHold(message with { StoredSubject = default });
         }
         else
         {
-            Receive(message);
+            TakeOrHold(message);
         }
     }
 
@@ -181,7 +185,7 @@ internal sealed partial class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
-    private void Receive(in PublishedMessage message)
+    private void TakeOrHold(in PublishedMessage message)
     {
         if (_held is not { } held || !held.TryTake(message, this, ConnectionOf(message)))
         {

@@ -42,8 +42,8 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="Account.HasJetStream"/>
     public bool AreAllowed => account.HasJetStream;
 
-    /// <summary>Whether a request is for this account's streams: the account may import another account's JetStream under the same subjects.</summary>
-    public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject);
+    /// <summary>Whether a request is for this account's streams: the account may use the JetStream of another account or of a leaf instead.</summary>
+    public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject) && !account.UsesJetStreamOfLeaf;
 
     /// <inheritdoc cref="StreamCatalog.ServerCount"/>
     public int ServerCount => catalog.ServerCount;

@@ -21,7 +21,7 @@ internal sealed partial class ListExchange
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Together with the wait for a claim, this stays below the five seconds that clients wait for an answer.</summary>
-    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(1.5);
+    public static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly ConcurrentDictionary<string, Comparison> _comparisons = new(StringComparer.Ordinal);
     private readonly string _own;

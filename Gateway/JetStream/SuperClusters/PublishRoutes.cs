@@ -159,6 +159,13 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
                 return;
             }
 
+            if (message.HasDeniedStoredSubject)
+            {
+                // The home does not learn that the message came from a leaf.
+                routes.Send(route, message with { StoredSubject = default }, _address);
+                return;
+            }
+
             routes.Send(route, message, message is { Publisher: null, IsCaptured: false } ? _serverAddress : _address);
         }
 

@@ -47,6 +47,9 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
     /// <summary>Whether the account may use JetStream. The global account always may.</summary>
     public bool HasJetStream => Name == AccountNames.Global || _options is { Storage.Count: > 0 };
 
+    /// <summary>Whether requests to JetStream are for the other end of a leaf connection, as an empty <c>default_js_domain</c> says.</summary>
+    public bool UsesJetStreamOfLeaf { get; internal set; }
+
     /// <summary>Limits for a stream with this number of replicas; null if the account may have no such stream.</summary>
     public StorageLimits? FindStorage(int replicas) => Name == AccountNames.Global ? NoStorageLimits
         : _options?.Storage?.FirstOrDefault(limits => limits.Replicas == 0 || limits.Replicas == replicas);
@@ -73,11 +76,13 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
     internal ConnectionTotals ClosedTotals { get; set; }
 
     /// <summary>Whether a subject belongs to a service that is imported from another account.</summary>
-    public bool HasImported(ReadOnlySpan<byte> subject)
+    /// <param name="subject">The subject.</param>
+    /// <param name="isAsWritten">Whether to leave out the long acks that an import of short ones takes too.</param>
+    public bool HasImported(ReadOnlySpan<byte> subject, bool isAsWritten = false)
     {
         foreach (var import in _serviceImports)
         {
-            if (import.Takes(subject))
+            if (import.Takes(subject) || (!isAsWritten && import.TakesLongAck(subject)))
             {
                 return true;
             }

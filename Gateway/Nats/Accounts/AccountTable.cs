@@ -187,6 +187,13 @@ public sealed class AccountTable : IStorageQuotas
     private void Configure(Account account, AccountOptions? options, IReadOnlyList<MappingOptions> mappings)
     {
         account.Options = options;
+        var usesLeaf = _options.DefaultDomains.GetValueOrDefault(account.Name) is "" && !account.HasJetStream;
+        if (usesLeaf != account.UsesJetStreamOfLeaf)
+        {
+            account.UsesJetStreamOfLeaf = usesLeaf;
+            account.Router.Tree.ForgetMatches();
+        }
+
         mappings = [.. mappings, .. MapToDomain(account)];
         account.Router.Map(mappings.Count > 0 ? new SubjectMappings(mappings, ClusterName) : null);
         if (options is null)

@@ -1,3 +1,4 @@
+using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -15,6 +16,10 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
     private readonly SubjectRenaming _renaming = SubjectRenaming.Of(options);
 
+    /// <summary>For an import that names the acks of a stream by their short subjects: the patterns of the long ones.</summary>
+    private readonly byte[][] _longAcks = TranslateAcks(SubjectRenaming.Of(options));
+    private InternalSubscription[] _ofLongAcks = [];
+
     public ImportOptions Options { get; } = options;
 
     /// <summary>Export that the answers come from.</summary>
@@ -30,12 +35,31 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         accounts.Arrivals.Note(exporter);
         exporter.Replies.Listen();
         Subscription = importer.Router.Subscribe(_renaming.Here, this, InterestScope.OwnClients);
+        _ofLongAcks = Array.ConvertAll(_longAcks, pattern => importer.Router.Subscribe(pattern, new LongAcks(this, importer), InterestScope.OwnClients));
     }
 
-    public void End() => importer.Router.Unsubscribe(Subscription!);
+    public void End()
+    {
+        importer.Router.Unsubscribe(Subscription!);
+        Array.ForEach(_ofLongAcks, importer.Router.Unsubscribe);
+    }
 
-    /// <summary>Whether this import covers a subject in the importer's account.</summary>
+    /// <summary>Whether this import, as it is written, covers a subject in the importer's account.</summary>
     public bool Takes(ReadOnlySpan<byte> subject) => Wildcards.Matches(_renaming.Here, subject);
+
+    /// <summary>Whether a subject is the long form of an ack that this import covers.</summary>
+    public bool TakesLongAck(ReadOnlySpan<byte> subject)
+    {
+        foreach (var pattern in _longAcks)
+        {
+            if (Wildcards.Matches(pattern, subject))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>
     /// Whether a message from another account keeps its reply subject. A JetStream message does: its reply subject identifies it, and is where clients send the
@@ -43,13 +67,15 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     /// </summary>
     public static bool KeepsReply(ReadOnlySpan<byte> replyTo) => replyTo.IsEmpty || replyTo.StartsWith(AckPrefix);
 
-    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
-    {
-        if (!_renaming.TrySend(message.Subject, out var subject))
-        {
-            return default;
-        }
+    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) =>
+        _renaming.TrySend(message.Subject, out var subject) ? Forward(message, subject, dispatcher) : default;
 
+    private static byte[][] TranslateAcks(SubjectRenaming renaming) => renaming.Here.AsSpan().SequenceEqual(renaming.There)
+        ? Array.ConvertAll(LongAckSubjects.TranslatePattern(Encoding.UTF8.GetString(renaming.Here)), Encoding.UTF8.GetBytes)
+        : [];
+
+    private PublishOutcome Forward(in PublishedMessage message, ReadOnlySpan<byte> subject, MessageDispatcher dispatcher)
+    {
         if (Export.AllowsTrace)
         {
             dispatcher.Trace?.OnImported(exporter.Name, message.Subject, subject);
@@ -77,5 +103,12 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         }
 
         return outcome;
+    }
+
+    /// <summary>Forwards the long form of an ack, unless the account imports that form too.</summary>
+    private sealed class LongAcks(ServiceImport import, Account importer) : IForwarder
+    {
+        public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) =>
+            importer.HasImported(message.Subject, isAsWritten: true) ? default : import.Forward(message, message.Subject, dispatcher);
     }
 }

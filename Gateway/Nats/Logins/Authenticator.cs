@@ -264,6 +264,7 @@ internal sealed class ClientAuthenticators
     private readonly Authenticator? _mqtt;
     private readonly Authenticator? _mqttOverWebSockets;
     private readonly Authenticator? _leaves;
+    private readonly Authenticator? _leavesOverWebSockets;
 
     public ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
     {
@@ -272,6 +273,9 @@ internal sealed class ClientAuthenticators
         _others = new(options, accounts, mapped);
         _webSockets = hasWebSockets ? new(options.WebSocket.OverLoginOf(options), accounts, mapped) : null;
         _leaves = options.Leaves.Port is null ? null : LeafUsers.CreateAuthenticator(options, accounts, mapped);
+        _leavesOverWebSockets = _leaves is not null && options.WebSocket.NoAuthUser is { } guest
+            ? LeafUsers.CreateAuthenticator(options with { NoAuthUser = guest }, accounts, mapped)
+            : _leaves;
         _mqtt = hasMqtt ? new(options.Mqtt.OverLoginOf(options, isWebSocket: false), accounts, mapped) : null;
         _mqttOverWebSockets = hasMqtt && hasWebSockets
             ? new(options.Mqtt.OverLoginOf(options.WebSocket.OverLoginOf(options), isWebSocket: true), accounts, mapped)
@@ -288,5 +292,6 @@ internal sealed class ClientAuthenticators
 
     /// <summary>Authenticator of a client of any protocol.</summary>
     public Authenticator For(ConnectOptions client) =>
-        client.IsLeaf ? _leaves! : (client.MqttClient is null ? null : client.IsWebSocket ? _mqttOverWebSockets : _mqtt) ?? For(client.IsWebSocket);
+        client.IsLeaf ? (client.IsWebSocket ? _leavesOverWebSockets : _leaves)!
+        : (client.MqttClient is null ? null : client.IsWebSocket ? _mqttOverWebSockets : _mqtt) ?? For(client.IsWebSocket);
 }

@@ -26,6 +26,9 @@ public interface IPublisher
     /// <summary>State owned by the streaming side; null until that side sets it.</summary>
     object? StreamingState { get; set; }
 
+    /// <summary>Whether a stream may keep a subject that this publisher gives as <see cref="PublishedMessage.StoredSubject"/>. Default true.</summary>
+    bool MayName(ReadOnlySpan<byte> storedSubject) => true;
+
     /// <summary>Tells the publisher, in its own protocol, that it may not publish to a subject. On its read loop only.</summary>
     void RefusePublish(ReadOnlySpan<byte> subject);
 

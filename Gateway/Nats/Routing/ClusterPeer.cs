@@ -86,17 +86,25 @@ public sealed record ClusterTerms
     /// <summary>Whether both clusters are Bayou's and have JetStream, in the same domain or in none.</summary>
     public bool SharesJetStream { get; init; }
 
+    /// <summary>Whether the other cluster is Bayou's and has no JetStream, so that its clients use this one's. Both have the same domain, or none.</summary>
+    internal bool BorrowsJetStream { get; init; }
+
+    /// <summary>The same the other way round: this cluster's clients use the JetStream of the other.</summary>
+    internal bool LendsJetStream { get; init; }
+
     internal bool TakesHeaders { get; init; }
 
     internal bool TakesTraces { get; init; }
 
     /// <summary>
-    /// Each side keeps its JetStream API and its buckets, unless they share them. Requests for this server's NATS Streaming stay here, since the other side may
-    /// have the same cluster id.
+    /// Each side keeps its JetStream API and its buckets, unless they share them or one has none. Requests for this server's NATS Streaming stay here, since
+    /// the other side may have the same cluster id.
     /// </summary>
     internal PeerFence ToFence(StreamingOptions? streaming)
     {
         string[] jetStream = SharesJetStream ? [] : [.. PeerFence.OfJetStream, .. PeerFence.OfJetStreamCluster];
-        return new PeerFence([.. jetStream, .. NeverSent, .. PeerFence.OfChannels(streaming)], [.. jetStream, .. NeverSent]);
+        var keptIn = LendsJetStream ? PeerFence.OfJetStreamCluster : jetStream;
+        var keptOut = BorrowsJetStream ? PeerFence.OfJetStreamCluster : jetStream;
+        return new PeerFence([.. keptIn, .. NeverSent, .. PeerFence.OfChannels(streaming)], [.. keptOut, .. NeverSent]);
     }
 }

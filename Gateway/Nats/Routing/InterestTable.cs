@@ -16,9 +16,11 @@ internal sealed class InterestTable
     /// <summary>Everything that has subscriptions.</summary>
     public IEnumerable<Interest> All => _shares.Keys;
 
-    /// <summary>The subscriptions of one source.</summary>
+    /// <summary>The subscriptions of one source, up to <see cref="MaxWeight"/>.</summary>
     public int CountOf(Interest interest, InterestSource source) =>
-        _shares.TryGetValue(interest, out var shares) && IndexOf(shares, source) is >= 0 and var index ? shares[index].Count : 0;
+        _shares.TryGetValue(interest, out var shares) && IndexOf(shares, source) is >= 0 and var index
+            ? (int)Math.Min(shares[index].Count, MaxWeight)
+            : 0;
 
     /// <summary>The subscriptions of all sources that a peer hears of under one label; see <see cref="InterestSource.LabelFor"/>.</summary>
     /// <param name="peer">The peer.</param>
@@ -95,7 +97,8 @@ internal sealed class InterestTable
         return index;
     }
 
-    private readonly record struct Share(InterestSource Source, int Count);
+    /// <summary>The count may exceed any weight: a leaf's members count once for each import that covers their subject.</summary>
+    private readonly record struct Share(InterestSource Source, long Count);
 }
 
 /// <summary>A subject or pattern with its queue group, which is null for plain subscriptions. Compared by content.</summary>

@@ -5,7 +5,7 @@ using Bayou.Gateway.Transports;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>The part of a leaf connection that the dispatcher and the announcement of interest read, whichever end is the hub.</summary>
-internal abstract class LeafPeer : PacedPeer
+internal abstract class LeafPeer : PacedPeer, IPublisher
 {
     private protected LeafPeer(ConnectionId id, PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
         : base(ConnectionKind.Leaf, id, line, outbound, router, statistics)
@@ -28,6 +28,8 @@ internal abstract class LeafPeer : PacedPeer
     public byte[]? ServiceGroup { get; init; }
 
     public SuperClusterReplies SuperClusterReplies { get; }
+
+    public bool MayName(ReadOnlySpan<byte> storedSubject) => SubjectRules.IsValid(storedSubject) && Subjects.MayReceive(storedSubject);
 }
 
 /// <summary>

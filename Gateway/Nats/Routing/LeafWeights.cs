@@ -14,7 +14,7 @@ internal sealed class LeafWeights
     private long _ofLeaves;
 
     /// <summary>Counts members; <paramref name="origin"/> is their leaf cluster, or null for this cluster.</summary>
-    public void Add(byte[]? origin, int count)
+    public void Add(byte[]? origin, long count)
     {
         if (origin is null)
         {

@@ -32,8 +32,17 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
     private readonly List<Peer> _routes = [];
 
     private readonly Dictionary<byte[], List<Peer>> _leaves = new(Utf8KeyComparer.Instance);
+    private volatile bool _meetsShortAcks;
 
     public bool HasLeaves => hasLeaves;
+
+    /// <summary>Whether the server asks leaves for the long subjects of acks, which name its domain, and would write them.</summary>
+    public bool OffersLongAcks { get; init; }
+
+    /// <summary>
+    /// Whether all servers of the cluster do. Until then all keep the short subjects, since any of them may deliver a message and another get its ack.
+    /// </summary>
+    public bool HasLongAcks => OffersLongAcks && !_meetsShortAcks;
 
     public ReplyWays? Ways => ways;
 
@@ -65,6 +74,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
         lock (_gate)
         {
             (peer is LeafPeer leaf ? CollectionsMarshal.GetValueRefOrAddDefault(_leaves, leaf.Router.Account, out _) ??= [] : _routes).Add(peer);
+            _meetsShortAcks |= peer.NeedsShortAcks;
             foreach (var (account, table) in TablesOf(peer))
             {
                 Open(peer, account);
@@ -87,6 +97,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
             if (peer is not LeafPeer { Router.Account: var account })
             {
                 _routes.Remove(peer);
+                _meetsShortAcks = _routes.Exists(static route => route.NeedsShortAcks);
             }
             else if (_leaves.TryGetValue(account, out var leaves) && leaves.Remove(peer) && leaves.Count == 0)
             {

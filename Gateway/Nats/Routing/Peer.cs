@@ -70,6 +70,9 @@ public abstract class Peer : Connection
     /// <summary>Whether the interest on a route is kept apart by the leaf cluster behind it.</summary>
     internal bool TakesInterestByOrigin { get; private protected set; }
 
+    /// <summary>Whether this is a route to a server with the same streams that lacks <see cref="LocalInterest.OffersLongAcks"/>.</summary>
+    internal virtual bool NeedsShortAcks => false;
+
     /// <summary>For a route whose server is part of a super-cluster: its id in the ways of replies. Null for other peers.</summary>
     internal byte[]? ServerHash { get; private protected set; }
 

@@ -36,6 +36,12 @@ public sealed class SubjectRouter
     /// <summary>Whether the server may have leaf connections.</summary>
     public bool HasLeaves => _interest is { HasLeaves: true };
 
+    /// <inheritdoc cref="LocalInterest.OffersLongAcks"/>
+    public bool OffersLongAcks => _interest is { OffersLongAcks: true };
+
+    /// <inheritdoc cref="LocalInterest.HasLongAcks"/>
+    public bool HasLongAcks => _interest is { HasLongAcks: true };
+
     /// <summary>Whether the server is part of a super-cluster.</summary>
     public bool HasClusters => Ways is not null;
 
@@ -142,18 +148,18 @@ public sealed class SubjectRouter
     public void Forget(ReadOnlySpan<byte> subject) => _interest?.Forget(Account, subject);
 
     /// <summary>
-    /// Asks leaves for their messages on a subject, for a subscription of <see cref="InterestScope.Unannounced"/>, until the result is disposed of. Null on a
+    /// Asks leaves for their messages on subjects, for a subscription of <see cref="InterestScope.Unannounced"/>, until the result is disposed of. Null on a
     /// server without leaves.
     /// </summary>
-    public IDisposable? OfferToLeaves(string subject)
+    public IDisposable? OfferToLeaves(params string[] subjects)
     {
         if (!HasLeaves)
         {
             return null;
         }
 
-        var offer = new Offer(this, Encoding.UTF8.GetBytes(subject));
-        _interest!.OfferToLeaves(Account, offer.Subject, delta: 1);
+        var offer = new Offer(this, Array.ConvertAll(subjects, Encoding.UTF8.GetBytes));
+        offer.Count(delta: 1);
         return offer;
     }
 
@@ -254,17 +260,17 @@ public sealed class SubjectRouter
         public void Dispose() => ForEach(static owned => owned.Router.Unsubscribe(owned.Subscription));
     }
 
-    private sealed class Offer(SubjectRouter router, byte[] subject) : IDisposable
+    private sealed class Offer(SubjectRouter router, byte[][] subjects) : IDisposable
     {
         private int _isDisposed;
 
-        public byte[] Subject => subject;
+        public void Count(int delta) => Array.ForEach(subjects, subject => router._interest!.OfferToLeaves(router.Account, subject, delta));
 
         public void Dispose()
         {
             if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
             {
-                router._interest!.OfferToLeaves(router.Account, subject, delta: -1);
+                Count(delta: -1);
             }
         }
     }

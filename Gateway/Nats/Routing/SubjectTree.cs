@@ -97,6 +97,16 @@ internal sealed class SubjectTree
         }
     }
 
+    /// <summary>Drops all cached matches, because the predicates of subscriptions now answer otherwise.</summary>
+    public void ForgetMatches()
+    {
+        lock (_gate)
+        {
+            _cache.Clear();
+            Volatile.Write(ref _generation, _generation + 1);
+        }
+    }
+
     /// <summary>Sets the subject mappings for messages that clients publish; null for none.</summary>
     public void Map(SubjectMappings? mappings)
     {

@@ -42,8 +42,11 @@ public sealed record JetStreamOptions
     /// <summary>Whether a request is refused if an unknown field of it has a value (<c>strict</c>). Default true.</summary>
     public bool IsStrict { get; init; } = true;
 
-    /// <summary>Whether the subjects of acks and flow control name domain and account (<c>feature_flags { js_ack_fc_v2 }</c>). Default false.</summary>
-    public bool HasLongAckSubjects { get; init; }
+    /// <summary>
+    /// Whether the subjects of acks and flow control name domain and account (<c>feature_flags { js_ack_fc_v2 }</c>). Default null: they do for consumers that
+    /// take acks, on a server that has a domain and leaves. In a super-cluster they do so even if this is false.
+    /// </summary>
+    public bool? HasLongAckSubjects { get; init; }
 
     public JetStreamLimits Limits { get; init; } = new();
 

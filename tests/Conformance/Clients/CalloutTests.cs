@@ -48,6 +48,24 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
     }
 
     [Fact]
+    public async Task Service_LetsLeavesIntoAccountsWithTheirPermissions()
+    {
+        var port = FreePort.Find();
+        var url = new LeafUrl("nats-leaf", new RouteUrl("127.0.0.1", port) { User = "harbour", Password = "harbour" });
+        await using var hub = await GatewayServer.StartAsync(Configured with
+        {
+            // The service answers about the leaf and a client at once, which takes seconds on a busy machine.
+            AuthTimeout = TimeSpan.FromSeconds(30),
+            Leaves = new() { IsUsed = true, Host = IPAddress.Loopback, Port = port },
+        });
+        await using var leaf = await GatewayServer.StartAsync(new GatewayOptions { Leaves = new() { IsUsed = true, Remotes = [new() { Urls = [url] }] } });
+
+        await programs.RunAsync(
+            "callouts.mjs", "decides_about_a_leaf", hub.Port,
+            ("BAYOU_ISSUER", _operator.Account.Seed), ("BAYOU_CURVE", _curve.Seed), ("BAYOU_LEAF", $"{leaf.Port}"));
+    }
+
+    [Fact]
     public async Task Service_LetsClientsIntoAccountsOfAnOperator()
     {
         var template = new { pub = new { allow = new[] { "$SYS.REQ.USER.INFO", "{{name()}}.>" } } };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as jwt from "@nats-io/jwt";
 import { wsconnect } from "@nats-io/nats-core";
 import { connect, credsAuthenticator } from "@nats-io/transport-node";
-import { run } from "./support.mjs";
+import { Collector, run } from "./support.mjs";
 
 globalThis.WebSocket ??= (await import("ws")).WebSocket;
 
@@ -48,6 +48,21 @@ async function describe(client) {
 const refused = (options) => assert.rejects(open(options), /Authorization Violation/i);
 
 await run({
+  async decides_about_a_leaf(port) {
+    const curve = jwt.fromSeed(new TextEncoder().encode(env.BAYOU_CURVE));
+    const service = await serve({ port, user: "auth", pass: "p" }, ({ user_nkey, connect_opts: { user } }) =>
+      jwt.encodeUser(user, user_nkey, issuer, user === "harbour" ? { pub: { allow: ["sales.>"], deny: [] } } : {}, { aud: "SHOP" }), curve);
+    const [centre, till, heard] = [await open({ port, user: "ann", pass: "ann" }), await open({ port: Number(env.BAYOU_LEAF) }), new Collector()];
+    centre.subscribe("*.harbour", { callback: (_, message) => heard.add(message.subject) });
+
+    const publishing = setInterval(() => ["prices.harbour", "sales.harbour"].forEach((subject) => till.publish(subject)), 50);
+    await heard.reach(3).finally(() => clearInterval(publishing));
+
+    assert.deepEqual([...new Set(heard.items)], ["sales.harbour"]);
+    assert.equal(service.asked.find(({ connect_opts: { user } }) => user === "harbour").client_info.kind, "Leafnode");
+    await Promise.all([service, centre, till].map((client) => client.close()));
+  },
+
   async decides_about_configured_accounts(port) {
     const curve = jwt.fromSeed(new TextEncoder().encode(env.BAYOU_CURVE));
     const service = await serve({ port, user: "auth", pass: "p" }, ({ user_nkey, connect_opts: { user, pass, auth_token } }) => {

@@ -85,6 +85,28 @@ public sealed class RemoteTests : Sites
             + $"ca_file: \"{certificates.CaFile}\", timeout: 20, handshake_first: true";
     }
 
+    [Fact]
+    public async Task Reloads_at_both_ends_bring_the_authority_that_a_certificate_needs()
+    {
+        using var certificates = new TestCertificates();
+        var (hub, leaf) = (Add('B', "hub"), Add('B', "leaf"));
+        var authority = $", ca_file: \"{certificates.CaFile}\"";
+        await Task.WhenAll(hub.StartAsync(Hub("")), leaf.StartAsync(Leaf("")));
+        await leaf.Process.WaitForLogAsync("TLS leafnode handshake error");
+
+        await leaf.ReloadAsync(Leaf(authority));
+        Assert.Empty(await hub.LeavesAsync());
+        await hub.ReloadAsync(Hub(authority));
+
+        await Site.SettleAsync(await hub.ConnectAsync("t"), await leaf.ConnectAsync());
+
+        string Hub(string more) => $"authorization {{ user: t, password: t }}\nleafnodes {{ {hub.Listen}, tls {{ {Files("server")}, verify: true{more} }} }}";
+
+        string Leaf(string more) => $"leafnodes {{ remotes: [ {{ url: \"tls://t:t@localhost:{hub.LeafPort}\", tls {{ {Files("client")}{more} }} }} ] }}";
+
+        string Files(string name) => $"cert_file: \"{certificates.CertificateFile(name)}\", key_file: \"{certificates.KeyFile(name)}\", timeout: 20";
+    }
+
     [Theory, MemberData(nameof(Mixed)), Trait("Stage", "long")]
     public async Task A_user_of_an_operator_logs_in_with_its_credentials(string pair)
     {

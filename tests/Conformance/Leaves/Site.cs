@@ -29,6 +29,8 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
 
     public int ClusterPort { get; } = FreePort.Find();
 
+    public int GatewayPort { get; } = FreePort.Find();
+
     public ServerProcess Process => _process!;
 
     /// <summary>The key of <c>leafnodes</c> that opens the port for leaves.</summary>
@@ -44,6 +46,10 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
 
     public string Cluster(string cluster, IEnumerable<Site> members) => $"cluster {{ name: {cluster}, listen: \"127.0.0.1:{ClusterPort}\", "
         + $"routes: [ {string.Join(", ", members.Select(static one => $"\"nats://127.0.0.1:{one.ClusterPort}\""))} ] }}\n";
+
+    /// <summary>The block that makes this server a region of its own name.</summary>
+    public string Region(IEnumerable<Site> regions) => $"gateway {{ name: {name}, listen: \"127.0.0.1:{GatewayPort}\", gateways: [ "
+        + $"{string.Join(", ", regions.Select(static one => $"{{ name: {one.Name}, url: \"nats://127.0.0.1:{one.GatewayPort}\" }}"))} ] }}\n";
 
     /// <summary>Starts the server; without a configuration, again with the last one.</summary>
     public async Task StartAsync(string? configuration = null)

@@ -63,6 +63,24 @@ public sealed class RegionTests
     }
 
     [Fact]
+    public async Task A_new_stream_is_known_at_once_although_its_home_cannot_dial_back()
+    {
+        const string JetStream = "jetstream { store_dir: store }";
+        await using var regions = Regions.Begin(
+            new("east") { Settings = JetStream, GatewayKeys = $"advertise: \"127.0.0.1:{FreePort.Find()}\"" },
+            new("west") { Settings = JetStream, Dials = [] });
+        await Task.WhenAll(regions.Servers.Select(static server => server.ReadyAsync()));
+        await using var client = await NatsConnection.ConnectAsync(regions["east", 0].Port);
+
+        foreach (var name in (string[])["A", "B", "C"])
+        {
+            await Site.AskAsync(client, $"$JS.API.STREAM.CREATE.{name}", $$$"""{"name":"{{{name}}}","placement":{"cluster":"west"}}""");
+
+            Assert.Equal("west", (await client.AskJetStreamAsync($"STREAM.INFO.{name}")).GetProperty("cluster").GetProperty("name").GetString());
+        }
+    }
+
+    [Fact]
     public async Task A_reload_adds_a_cluster_and_removes_it_for_good()
     {
         await using var regions = Regions.Begin(new("east") { Dials = [] }, new("west") { Dials = [], Program = NatsServer });

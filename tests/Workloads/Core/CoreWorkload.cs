@@ -158,18 +158,18 @@ public sealed class CoreWorkload(World world) : Workload(world)
 
         NoteConnections();
         var arrivals = audience.Arrivals[message] = audience.Arrivals.GetValueOrDefault(message) + 1;
-        var (isQuiet, ring) = (message.SentAt > _changedAt + Ways.Unrest, IsRing ? ", where the remote of a leaf cluster lists two regions" : "");
+        var isQuiet = message.SentAt > _changedAt + Ways.Unrest;
         if (arrivals > MostArrivals)
         {
-            World.Abandon($"core message: circles{ring}", $"{message} at {audience.Destination.Name}", _ringSince ?? TimeSpan.Zero, message);
+            World.Abandon("core message: circles", $"{message} at {audience.Destination.Name}", _ringSince ?? TimeSpan.Zero, message);
         }
         else if (arrivals > 1 && isQuiet)
         {
-            audience.Destination.Report($"repeated{ring}", message);
+            audience.Destination.Report("repeated", message);
         }
         else if (isQuiet && audience.Queue is null && audience.Newest.GetValueOrDefault(message.Publisher)?.SentAt > message.SentAt)
         {
-            audience.Destination.Report($"out of order{ring}", message);
+            audience.Destination.Report("out of order", message);
         }
 
         audience.Newest[message.Publisher] = message;

@@ -24,10 +24,7 @@ public sealed class DomainsWorkload(World world) : Workload(world)
         foreach (var site in World.Leaves.Append(Random.Pick(World.Regions)))
         {
             var stream = areAlike ? "CHORES" : $"CHORES_{site}";
-            var member = new Member(site, stream, Ledger.Open("work queue of a domain", $"{stream} of {site}", _account, Promise.AtLeastOnce));
-            member.Done.Circumstance = message =>
-                IsAckedElsewhere(member, message, World.Now) ? "while another domain has the same names and acks have short subjects" : null;
-            _members.Add(member);
+            _members.Add(new Member(site, stream, Ledger.Open("work queue of a domain", $"{stream} of {site}", _account, Promise.AtLeastOnce)));
         }
 
         Tell($"has {string.Join(", ", _members.Select(static member => member.Done.Name))} in {_account}");
@@ -53,18 +50,10 @@ public sealed class DomainsWorkload(World world) : Workload(world)
         if (_members.Find(member => member.Site == backup.Original) is { } member)
         {
             var (auditor, twin) = (ConnectJetStream(backup.Copy, _account.Owner, "auditor"), member.Done.InBackup(backup));
-            twin.Circumstance = null;
-            twin.Missing.Where(message => IsAckedElsewhere(member, message, backup.EndedAt)).ToList()
-                .ForEach(message => twin.Excuse(message, "the ack of another domain may have removed it, through no fault of the backup"));
             await auditor.ReadIntoAsync(member.Stream, twin);
             await auditor.Nats.CloseAsync();
         }
     }
-
-    /// <summary>Whether a worker of another domain has, by a time, sent an ack whose subject fits a job of this one.</summary>
-    private bool IsAckedElsewhere(Member member, Message message, TimeSpan by) =>
-        !member.Site.HasLongAcks && member.Sequences.TryGetValue(message, out var sequence) && _members.Exists(other =>
-            other != member && other.Stream == member.Stream && !other.Site.HasLongAcks && other.AckedAt.TryGetValue(sequence, out var at) && at <= by);
 
     private Site DrawSiteFor(Member member) => Random.Chance(0.7) ? member.Site : Random.Pick(_members).Site;
 
@@ -102,13 +91,9 @@ public sealed class DomainsWorkload(World world) : Workload(world)
     {
         var message = Ledger.Issue(publisher.Name, _account, member.Subject, Random.Size(1, 500));
         member.Done.Expect(message);
-        if (await publisher.PublishAsync(message) is { IsSuccess: true } ack)
+        if (await publisher.PublishAsync(message) is { IsSuccess: true } ack && (string?)ack["domain"] != member.Site.Domain)
         {
-            member.Sequences[message] = (long)ack["seq"]!;
-            if ((string?)ack["domain"] != member.Site.Domain)
-            {
-                Ledger.Report("domain: an ack names another one", $"{member.Done.Name}: {ack}", message);
-            }
+            Ledger.Report("domain: an ack names another one", $"{member.Done.Name}: {ack}", message);
         }
 
         return message;
@@ -129,7 +114,6 @@ public sealed class DomainsWorkload(World world) : Workload(world)
                 else if (member.Done.Receive(delivery.Payload, $"{delivery}") is { } message)
                 {
                     member.Done.Finish(message, worker.Name);
-                    member.AckedAt.TryAdd(delivery.Sequence, World.Now);
                     worker.Answer(delivery);
                 }
             });
@@ -158,10 +142,5 @@ public sealed class DomainsWorkload(World world) : Workload(world)
     private sealed record Member(Site Site, string Stream, Destination Done)
     {
         public string Subject => $"chores.{Site}";
-
-        public Dictionary<Message, long> Sequences { get; } = [];
-
-        /// <summary>When its worker first acknowledged each sequence.</summary>
-        public Dictionary<long, TimeSpan> AckedAt { get; } = [];
     }
 }

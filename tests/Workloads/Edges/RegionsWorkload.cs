@@ -50,7 +50,8 @@ public sealed class RegionsWorkload(World world) : Workload(world)
         };
         Tell($"has {_config.ToJsonString()} in {_account}");
         await _owner.CreateStreamAsync(_config);
-        await CreateConsumerAsync(
+        await _owner.CreateConsumerAsync(
+            Stream,
             new JsonObject { ["durable_name"] = Consumer, ["ack_policy"] = "explicit", ["ack_wait"] = JetStreamClient.Nanoseconds(Random.Seconds(1, 8)) });
         if (Keeps && Random.Chance(0.7))
         {
@@ -104,21 +105,6 @@ public sealed class RegionsWorkload(World world) : Workload(world)
             var auditor = ConnectJetStream(backup.Copy, _account.Owner, "auditor");
             await auditor.ReadIntoAsync(Stream, (Keeps ? _stored : _read).InBackup(backup));
             await auditor.Nats.CloseAsync();
-        }
-    }
-
-    /// <summary>A stream that stays unknown ends the workload with another symptom.</summary>
-    private async Task CreateConsumerAsync(JsonObject config)
-    {
-        try
-        {
-            await _owner.CreateConsumerAsync(Stream, config);
-        }
-        catch (StuckException refusal) when (refusal.Symptom.EndsWith($" {ApiAnswer.StreamNotFound}", StringComparison.Ordinal))
-        {
-            Ledger.Report("stream of a region: is not found right after its creation, while the servers come up", refusal.Message);
-            await World.WaitAsync(45);
-            await _owner.CreateConsumerAsync(Stream, config);
         }
     }
 

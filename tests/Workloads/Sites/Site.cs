@@ -41,9 +41,6 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Whether it is a leaf of several servers whose remotes list several regions, so that its servers may end up at different ones.</summary>
     public bool SpansRegions => Hubs.Count > 1 && Processes.Count > 1;
 
-    /// <summary>Whether the subjects of its acks name its domain and the account.</summary>
-    public bool HasLongAcks => Settings.ContainsKey("gateway") || (bool?)Settings["feature_flags"]?["js_ack_fc_v2"] == true;
-
     /// <summary>Whether an operator is in the middle of a procedure, such as a change of the key, beside which no other one is begun.</summary>
     public bool IsInMaintenance { get; set; }
 

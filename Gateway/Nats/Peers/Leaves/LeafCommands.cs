@@ -155,8 +155,11 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
     /// <summary>Whether the names in a control line are too long to be passed on to other servers.</summary>
     private static bool IsTooLong(int bytes) => bytes > LeafSession.MaxControlLineBytes;
 
+    /// <summary>A region tells a leaf of the streams that the leaf itself has announced in another region. Their messages would be stored twice.</summary>
+    private bool IsOwnService(ReadOnlySpan<byte> queueGroup) => Leaf.ServiceGroup is { } own && queueGroup.SequenceEqual(own);
+
     private bool IsWanted(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        !IsTooLong(subject.Length + queueGroup.Length)
+        !IsTooLong(subject.Length + queueGroup.Length) && !IsOwnService(queueGroup)
         && SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !ReplyWays.IsWay(subject)
         && (LoopMarks.IsMark(subject) || Leaf.Subjects.TakesInterest(subject, queueGroup));
 

@@ -27,6 +27,12 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>The remote that this server has dialed; null if the other server dialed.</summary>
     public LeafRemote? Remote { get; init; }
 
+    /// <inheritdoc cref="HubTurns.KeyOf(LeafTerms)"/>
+    public string HubKey => field ??= HubTurns.KeyOf(Terms);
+
+    /// <summary>The key of <see cref="Remote"/> among <see cref="HubTurns"/>; null if the other server dialed.</summary>
+    public string? RemoteKey => field ??= Remote is null ? null : HubTurns.KeyOf(Remote, Terms);
+
     /// <summary>The login of the server that dialed; null if that is this one.</summary>
     public LeafLogin? Login { get; init; }
 

@@ -89,6 +89,11 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         await using var handshake = new LeafHandshake(opened.Transport, Peers.Time);
         var (greeting, welcome) = await LogInAsync(opened, handshake, url, account, stopping);
         var terms = TermsOf(account, greeting, welcome);
+        if (services.Registry.FindPioneerElsewhere(remote, terms) is { } pioneer)
+        {
+            throw new IOException($"this remote has led the server {pioneer} to another cluster, and the servers of a leaf use one at a time");
+        }
+
         if (!account.TryEnterLeaf())
         {
             throw new IOException($"the account {account.Name} has max_leafnodes already");
@@ -176,8 +181,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         IsIsolated = remote.IsIsolated || Peers.Options.Leaves.IsIsolated,
         TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,
         Protocol = greeting.Proto,
-        Sent = LeafSubjects.Join(welcome.Export, remote.DeniedExports),
-        Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, remote.DeniedImports) },
+        Sent = LeafSubjects.Join(welcome.Export, LongAckSubjects.AddTo(remote.DeniedExports)),
+        Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, LongAckSubjects.AddTo(remote.DeniedImports)) },
         Forwarded = remote.Forward?.Subjects ?? [],
     };
 

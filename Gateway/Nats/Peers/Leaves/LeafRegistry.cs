@@ -77,6 +77,18 @@ internal sealed partial class LeafRegistry
     /// <inheritdoc cref="HubConnections.Changed"/>
     public Task HubsChanged => Volatile.Read(ref _hubsChanged).Task;
 
+    /// <summary>The name of the server that a remote has led to another hub than this one, and that this server is to follow; null for none.</summary>
+    public string? FindPioneerElsewhere(LeafRemote remote, LeafTerms hub)
+    {
+        if (_mesh is null || !hub.IsHub)
+        {
+            return null;
+        }
+
+        var turns = new HubTurns(new(_identity.Id, _identity.Name, keys: null), [.. _mesh.Routes.Where(static route => !route.IsForeign).Select(HubsOf)]);
+        return turns.FindPioneerElsewhere(HubTurns.KeyOf(remote, hub), HubTurns.KeyOf(hub))?.Name;
+    }
+
     /// <summary>
     /// Tells the cluster of a new connection to a hub, before <see cref="Add"/>. The server that has relayed this one's messages must stop before the hub
     /// learns this one's interest, or messages would arrive twice.
@@ -185,7 +197,7 @@ internal sealed partial class LeafRegistry
         one.Remote is null && other.Remote is null && one.Account == other.Account && one.Terms is { ServerName.Length: > 0, RemoteAccount.Length: > 0 } terms
         && (terms.ServerName, terms.Cluster, terms.RemoteAccount) == (other.Terms.ServerName, other.Terms.Cluster, other.Terms.RemoteAccount);
 
-    private static string KeyOf(LeafConnection hub) => $"{hub.Account.Name} {Convert.ToBase64String(hub.Origin!)} {hub.Terms.RemoteAccount}";
+    private static ServerHubs HubsOf(RouteConnection route) => new(route.Remote!.ServerId, route.Remote.ServerName ?? "", route.Remote.Hubs);
 
     private void FollowCluster()
     {
@@ -215,10 +227,18 @@ internal sealed partial class LeafRegistry
 
     private void AnnounceHubs()
     {
-        _mesh!.Hubs = _sharedHubs.Count == 0
-            ? null
-            : _sharedHubs.GroupBy(KeyOf, StringComparer.Ordinal).ToDictionary(
-                static hub => hub.Key, static hub => hub.First().Statistics.Start.Utc.ToUnixTimeMilliseconds(), StringComparer.Ordinal);
+        var keys = new Dictionary<string, long>(StringComparer.Ordinal);
+        foreach (var hub in _sharedHubs)
+        {
+            var since = hub.Statistics.Start.Utc.ToUnixTimeMilliseconds();
+            keys.TryAdd(hub.HubKey, since);
+            if (hub.RemoteKey is { } remote)
+            {
+                keys.TryAdd(remote, since);
+            }
+        }
+
+        _mesh!.Hubs = keys.Count == 0 ? null : keys;
         TakeTurns();
         _mesh.Announce();
     }
@@ -230,14 +250,22 @@ internal sealed partial class LeafRegistry
     /// </summary>
     private void TakeTurns()
     {
-        foreach (var hub in _sharedHubs.Where(_open.Contains))
+        if (_sharedHubs.Count > 0)
         {
-            var key = KeyOf(hub);
-            var (own, routes) = (_mesh!.Hubs![key], Array.FindAll(_mesh.Routes, static route => !route.IsForeign));
-            var isOurs = !Array.Exists(routes, route => route.Remote is { Hubs: { } hubs } other
-                && hubs.TryGetValue(key, out var since) && (since == own ? string.CompareOrdinal(other.ServerId, _identity.Id) < 0 : since < own));
-            _interest.Serve(hub, isOurs);
-            _interest.Carry(hub, [.. routes.Where(route => isOurs && route.TakesInterestByOrigin && route.Remote?.Hubs?.ContainsKey(key) is not true)]);
+            var routes = Array.FindAll(_mesh!.Routes, static route => !route.IsForeign);
+            var others = Array.ConvertAll(routes, HubsOf);
+            var turns = new HubTurns(new(_identity.Id, _identity.Name, _mesh.Hubs), others);
+            foreach (var hub in _sharedHubs.Where(_open.Contains))
+            {
+                // Two servers have dialed at the same moment, or while there was no route between them.
+                var isAstray = hub.RemoteKey is { } remote && turns.FindPioneerElsewhere(remote, hub.HubKey) is not null;
+                _interest.Serve(hub, !isAstray && turns.Serves(hub.HubKey));
+                _interest.Carry(hub, [.. routes.Where((route, i) => !isAstray && route.TakesInterestByOrigin && turns.Carries(hub.HubKey, others[i]))]);
+                if (isAstray)
+                {
+                    hub.CloseAfterFlush(ClosedReason.ClusterNameConflict);
+                }
+            }
         }
 
         TellOfHubs();

@@ -78,10 +78,18 @@ internal sealed record LeafTerms
             : PeerFence.OfJetStream;
         string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [$"$JS.{own}.API.>"] : [];
         var channels = PeerFence.OfChannels(streaming);
-        var fence = new PeerFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels, .. Forwarded] : jetStream)
+        string[] keptOut = IsHub ? [.. jetStream, .. channels, .. Forwarded] : MayUseOwnJetStream(options) ? [] : jetStream;
+        var fence = new PeerFence([.. jetStream, .. domain, .. channels], keptOut)
         {
             Forwarded = new SubjectPatterns(Forwarded),
         };
         return new LeafRules(Sent, Received, fence, hasDialed);
     }
+
+    /// <summary>
+    /// Whether a leaf may send requests to this server's JetStream without naming a domain, since there is none to name. As in nats-server, the leaf decides
+    /// whether it does, by an empty <c>default_js_domain</c>.
+    /// </summary>
+    private bool MayUseOwnJetStream(GatewayOptions options) =>
+        !HasJetStream && options.JetStream is { IsEnabled: true, Domain: null } && Account.HasJetStream && Account.Name != options.SystemAccount;
 }

@@ -66,6 +66,8 @@ public sealed class RouteConnection : Peer
     /// <summary>Whether the other server is a Bayou server.</summary>
     internal bool IsBayou => Remote?.Bayou is not null;
 
+    internal override bool NeedsShortAcks => !IsForeign && Remote is { OffersLongAcks: false };
+
     internal RoutePeer Identity =>
         new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort(), NatsVersion = NatsVersion };
 

@@ -105,9 +105,13 @@ internal sealed record RouteInfo
     [JsonPropertyName("gateway_urls")]
     public IReadOnlyList<string>? GatewayUrls { get; init; }
 
-    /// <summary>The hubs that a Bayou server is connected to, by account and hub, each with the time when it connected; null for none.</summary>
+    /// <summary>The hubs that a Bayou server is connected to and the remotes that led there, each with the time when it connected; null for none.</summary>
     [JsonPropertyName("bayou_hubs")]
     public IReadOnlyDictionary<string, long>? Hubs { get; init; }
+
+    /// <inheritdoc cref="Routing.LocalInterest.OffersLongAcks"/>
+    [JsonPropertyName("bayou_long_acks"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OffersLongAcks { get; init; }
 
     /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
     [JsonPropertyName("bayou")]

@@ -719,6 +719,7 @@ public sealed partial class RouteMesh : IClusterName
         LeafUrls = LeafUrls,
         GatewayUrl = _gateway.Options.SuperCluster.IsUsed ? _addresses.FindSuperClusterAddress().ToString() : null,
         Hubs = Hubs,
+        OffersLongAcks = _interest.OffersLongAcks,
         Bayou = DescribeBayou(ticket),
     };
 

@@ -79,8 +79,12 @@ internal sealed class ClusterDescription(
         HasJetStream = info.Bayou is { Jetstream: true },
         Domain = info.Bayou?.Domain ?? "",
         StreamingId = info.Bayou?.StreamingId,
-        SharesJetStream = HasJetStream && info.Bayou is { Jetstream: true } other && (other.Domain ?? "") == (settings.Options.JetStream.Domain ?? ""),
+        SharesJetStream = HasJetStream && info.Bayou is { Jetstream: true } && IsOfOwnDomain(info),
+        BorrowsJetStream = HasJetStream && info.Bayou is { Jetstream: false } && IsOfOwnDomain(info),
+        LendsJetStream = !settings.Options.JetStream.IsEnabled && info.Bayou is { Jetstream: true } && IsOfOwnDomain(info),
         TakesHeaders = info.Headers && !settings.Options.NoHeaderSupport,
         TakesTraces = info.Proto >= ClusterInfo.TracingProtocol,
     };
+
+    private bool IsOfOwnDomain(ClusterInfo info) => (info.Bayou?.Domain ?? "") == (settings.Options.JetStream.Domain ?? "");
 }

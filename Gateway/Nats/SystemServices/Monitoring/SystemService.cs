@@ -341,7 +341,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         Cluster = _services.GetService<RouteMesh>()?.ClusterName ?? _accounts.ClusterName,
         Domain = _settings.Options.JetStream is { IsEnabled: true, Domain: { } domain } ? domain : null,
         Tags = _settings.Options.Tags is [_, ..] tags ? tags : null,
-        FeatureFlags = new(_settings.Options.JetStream.HasLongAckSubjects),
+        FeatureFlags = new(_settings.Options.JetStream.HasLongAckSubjects is true),
         Seq = Interlocked.Increment(ref _count),
         Jetstream = _settings.Options.JetStream.IsEnabled,
         Time = GoFormat.Time(_time.GetUtcNow()),

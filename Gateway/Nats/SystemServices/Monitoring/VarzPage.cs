@@ -125,7 +125,7 @@ internal sealed class VarzPage(
             OutClientMsgs = ofClients.OutMessageCount,
             OutClientBytes = ofClients.OutBytes,
             Tags = options.Tags.Count > 0 ? options.Tags : null,
-            FeatureFlags = new(options.JetStream.HasLongAckSubjects),
+            FeatureFlags = new(options.JetStream.HasLongAckSubjects is true),
             Subscriptions = accounts.All.Sum(static account => account.Router.Tree.Count),
             HttpReqStats = requests.Snapshot(),
             ConfigLoadTime = GoFormat.Time(current.LoadTime ?? identity.Start.Utc),

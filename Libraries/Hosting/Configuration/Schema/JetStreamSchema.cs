@@ -97,7 +97,8 @@ internal static class JetStreamSchema
         Option.String<ServerOptions>("store_dir", (o, value) => With(o, j => SetDirectory(j, value))).Or("storedir")
             .Means("The same as `jetstream.store_dir`."),
         Option.Checked<ServerOptions>("feature_flags", OptionType.Block, (o, _, entry, _) => With(o, j => ReadFlags(j, entry)))
-            .Means("`js_ack_fc_v2: true` puts domain and account into the subjects of acks. Other flags have no effect."),
+            .Means("`js_ack_fc_v2: true` puts domain and account into the subjects of acks, and `false` keeps them out on a server with "
+                + "[a domain and leaves](../operate/leaves.md#subjects-of-acks). Other flags have no effect."),
     ];
 
     /// <summary>Reads the switch or the block. A block enables JetStream unless it says otherwise.</summary>
@@ -120,7 +121,9 @@ internal static class JetStreamSchema
     private static JetStreamOptions ReadFlags(JetStreamOptions options, ConfigEntry entry) => options with
     {
         HasLongAckSubjects = OptionValue.Typed(entry.Value) is ConfigMap flags
-            && flags.Entries.Any(static flag => flag.Key == "js_ack_fc_v2" && OptionValue.Typed(flag.Value) is ConfigBoolean { IsTrue: true }),
+            ? flags.Entries.Where(static flag => flag.Key == "js_ack_fc_v2").Select(static flag => (OptionValue.Typed(flag.Value) as ConfigBoolean)?.IsTrue)
+                .LastOrDefault()
+            : null,
     };
 
     private static JetStreamOptions SetDirectory(JetStreamOptions options, string value) => options with { StoreDirectory = value.Length == 0 ? null : value };

@@ -1,0 +1,141 @@
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.Conformance.Leaves;
+
+/// <summary>A centre and a shop with the same accounts, whose permissions and imports name acks by their short subjects.</summary>
+public sealed class TwoDomains : Sites
+{
+    private const string Accounts = """
+        accounts {
+          A {
+            jetstream: enabled
+            users: [
+              { user: a, password: a }
+              { user: worker, password: worker, permissions { publish: ["$JS.API.CONSUMER.MSG.NEXT.>", "$JS.ACK.ALLOWED.worker.>"] } }
+              { user: reader, password: reader, permissions { publish { deny: "$JS.ACK.DENIED.*.*.*.*.*.*" } } }
+            ]
+            exports: [ { service: "$JS.API.>", response_type: stream }, { service: "$JS.ACK.>" } ]
+          }
+          GUEST {
+            users: [ { user: guest, password: guest } ]
+            imports: [ { service: { account: A, subject: "$JS.API.>" } }, { service: { account: A, subject: "$JS.ACK.LENT.worker.>" } } ]
+          }
+          N {
+            jetstream: enabled
+            users: [
+              { user: n, password: n }
+              { user: narrow, password: narrow, permissions { publish: ["$JS.centre.API.>", "$JS.ACK.FAR.worker.>", "mark.>"] } }
+            ]
+          }
+        }
+
+        """;
+
+    public Site Centre { get; private set; } = null!;
+
+    public Site Shop { get; private set; } = null!;
+
+    public override async ValueTask InitializeAsync()
+    {
+        (Centre, Shop) = (Add('B', "centre"), Add('B', "shop"));
+        var remotes = $"{{ url: {Centre.Url("a")}, account: A }}, {{ url: {Centre.Url("narrow")}, account: N }}";
+        await Task.WhenAll(
+            Centre.StartAsync($"{Centre.JetStream("centre")}{Accounts}leafnodes {{ {Centre.Listen} }}"),
+            Shop.StartAsync($"{Shop.JetStream("shop")}{Accounts}leafnodes {{ remotes: [ {remotes} ] }}"));
+        await Shop.WaitForLeavesAsync(2);
+    }
+}
+
+/// <summary>The subjects of acks on servers that have a domain and leaves.</summary>
+[Trait("Stage", "extended")]
+public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomains>
+{
+    [Theory, InlineData("UP", true), InlineData("DOWN", false)]
+    public async Task An_ack_counts_only_in_the_domain_of_its_message(string stream, bool isAtShop)
+    {
+        var (centre, shop) = (await domains.Centre.ConnectAsync("a"), await domains.Shop.ConnectAsync("a"));
+        var (near, far) = isAtShop ? (shop, centre) : (centre, shop);
+        await FillAsync(near, stream, "near");
+        await FillAsync(far, stream, "far");
+        await PullAsync(far, stream);
+        await Site.SettleAsync(near, far);
+
+        await near.RequestAsync((await PullAsync(near, stream)).ReplyTo, "+ACK"u8);
+        near.Publish($"$JS.ACK.{stream}.worker.1.1.1.1.0", "+ACK"u8);
+        await Site.SettleAsync(near, far);
+        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+
+        Assert.Equal((0, 1), (await CountPendingAsync(near, stream), await CountPendingAsync(far, stream)));
+    }
+
+    [Theory]
+    [InlineData("worker", "ALLOWED", true), InlineData("worker", "OTHER", false), InlineData("reader", "DENIED", false)]
+    [InlineData("guest", "LENT", true), InlineData("guest", "KEPT", false)]
+    public async Task Permissions_and_imports_for_short_subjects_hold_for_long_ones(string user, string stream, bool counts)
+    {
+        var (owner, client) = (await domains.Centre.ConnectAsync("a"), await domains.Centre.ConnectAsync(user));
+        await FillAsync(owner, stream, "jobs");
+        var job = await PullAsync(client, stream);
+
+        client.Publish(job.ReplyTo, "+ACK"u8);
+        await client.RoundTripAsync();
+
+        Assert.StartsWith("$JS.ACK.centre.", job.ReplyTo, StringComparison.Ordinal);
+        await Task.Delay(counts ? TimeSpan.Zero : Timeouts.Silence, TestContext.Current.CancellationToken);
+        await Site.UntilAsync(async () => await CountPendingAsync(owner, stream) == (counts ? 0 : 1));
+    }
+
+    [Fact]
+    public async Task The_permission_of_a_leaf_for_short_subjects_holds_for_long_ones()
+    {
+        var (owner, worker) = (await domains.Centre.ConnectAsync("n"), await domains.Shop.ConnectAsync("n"));
+        await FillAsync(owner, "FAR", "jobs");
+        await Site.SettleAsync(worker, owner);
+        var job = await PullAsync(worker, "FAR", "$JS.centre.API");
+
+        Assert.False((await worker.RequestAsync(job.ReplyTo, "+ACK"u8)).IsNoResponders);
+
+        Assert.Equal(0, await CountPendingAsync(owner, "FAR"));
+    }
+
+    [Fact]
+    public async Task A_cluster_keeps_the_short_subjects_while_one_of_its_servers_takes_no_others()
+    {
+        var (hub, shop) = (Add('n', "hub"), Add("BB", "till"));
+        await hub.StartAsync($"leafnodes {{ {hub.Listen} }}");
+        await Task.WhenAll(
+            shop[0].StartAsync($"{shop[0].JetStream("shop")}{shop[0].Cluster("shop", shop)}leafnodes {{ remotes: [ {{ url: {hub.Url()} }} ] }}"),
+            shop[1].StartAsync($"{shop[1].JetStream("shop")}{shop[1].Cluster("shop", shop)}feature_flags {{ js_ack_fc_v2: false }}"));
+        var (owner, worker) = (await shop[0].ConnectAsync(), await hub.ConnectAsync());
+        await FillAsync(owner, "JOBS", "jobs");
+        await Site.SettleAsync(worker, owner);
+        var job = await PullAsync(worker, "JOBS", "$JS.shop.API");
+
+        await worker.RequestAsync(job.ReplyTo, "+ACK"u8);
+
+        Assert.StartsWith("$JS.ACK.JOBS.worker.", job.ReplyTo, StringComparison.Ordinal);
+        Assert.Equal(0, await CountPendingAsync(owner, "JOBS"));
+    }
+
+    /// <summary>Makes a stream with a consumer <c>worker</c> and one job.</summary>
+    private static async Task FillAsync(NatsConnection owner, string stream, string subject)
+    {
+        await Site.AskAsync(owner, $"$JS.API.STREAM.CREATE.{stream}", $$"""{"name":"{{stream}}","subjects":["{{stream}}.{{subject}}"]}""");
+        await Site.AskAsync(
+            owner, $"$JS.API.CONSUMER.DURABLE.CREATE.{stream}.worker",
+            $$$"""{"stream_name":"{{{stream}}}","config":{"durable_name":"worker","ack_policy":"explicit","ack_wait":600000000000}}""");
+        await owner.RequestAsync($"{stream}.{subject}", "job"u8);
+    }
+
+    private static Task<NatsMessage> PullAsync(NatsConnection worker, string stream, string api = "$JS.API")
+    {
+        var inbox = worker.Subscribe(UniqueName.Inbox());
+        worker.Publish($"{api}.CONSUMER.MSG.NEXT.{stream}.worker", "1"u8, inbox.Subject);
+        return inbox.NextAsync();
+    }
+
+    private static async Task<int> CountPendingAsync(NatsConnection owner, string stream) =>
+        (await owner.AskJetStreamAsync($"CONSUMER.INFO.{stream}.worker")).GetProperty("num_ack_pending").GetInt32();
+}
