@@ -14,6 +14,18 @@ public interface IRemoteStreams
     /// <summary>Makes the reader of an origin with <see cref="StreamSource.External"/>, or in another cluster.</summary>
     IExternalReader OpenExternal(StreamSettings stream, StreamSource origin);
 
+    /// <summary>The consumers by which a stream reads its origins, where acks remove messages there.</summary>
+    OriginConsumers NameConsumers(StreamSettings stream);
+
+    /// <summary>Deletes a consumer at its origin; false while it has to keep messages for its successors.</summary>
+    /// <param name="stream">The stream that has read by it.</param>
+    /// <param name="consumer">The consumer, which need not exist.</param>
+    /// <param name="successors">The consumers by which the stream reads that origin now.</param>
+    /// <param name="isOverdue">Whether the successors have had time to be made, so that this consumer may be what keeps them out.</param>
+    /// <param name="end">Ends the wait for the origin.</param>
+    /// <exception cref="IOException">The origin does not answer, or refuses.</exception>
+    Task<bool> TryRemoveConsumerAsync(StreamSettings stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end);
+
     /// <summary>An account's streams on the server that this one is to replace, as a connection to that server shows them.</summary>
     IOldAccount OpenOld(string account, IRemoteConnection connection);
 
@@ -21,11 +33,27 @@ public interface IRemoteStreams
     Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun);
 }
 
+/// <summary>The durable consumer of a mirror or source at its origin.</summary>
+/// <param name="Api">Stands in for <c>$JS.API</c> in requests.</param>
+/// <param name="Origin">The name of the stream there.</param>
+/// <param name="Name">The consumer's name.</param>
+public sealed record OriginConsumer(string Api, string Origin, string Name);
+
+/// <summary>The consumers that one version of a stream's settings names.</summary>
+/// <param name="Owner">Stands for the stream with its account and domain.</param>
+/// <param name="Used">Those of its external origins.</param>
+/// <param name="Idle">Those of its other origins, which need them only while they are in another cluster.</param>
+/// <param name="Former">The names that the used ones would have with another list of sources.</param>
+public sealed record OriginConsumers(string Owner, OriginConsumer[] Used, OriginConsumer[] Idle, OriginConsumer[] Former);
+
 /// <summary>Reads a stream of another account or domain. One caller at a time.</summary>
 public interface IExternalReader : IAsyncDisposable
 {
     /// <summary>The progress so far, or the reason why there is none.</summary>
     SourceStats Stats { get; }
+
+    /// <summary>From this sequence up to the position, all matching messages are stored, so a work queue may drop them; 0 if that is not known.</summary>
+    ulong StoredFrom { get; set; }
 
     /// <summary>Reads the next messages; empty after a second without a message.</summary>
     /// <param name="after">The position in the origin. Everything up to there is stored, so the origin may remove it.</param>

@@ -75,12 +75,11 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
         }
     }
 
-    /// <summary>Closes the reader of an external origin. If the stream has ceased to copy that origin, the origin is told so.</summary>
+    /// <summary>Closes the reader of an external origin. If the stream is gone, the origin is told so, since no log is left to note that.</summary>
     public override async Task CloseAsync()
     {
         await using var external = _open?.Reader.External;
-        var now = services.Host.Registry.PlacementOf(Channel.Group)?.Stream;
-        if (external is not null && (Channel.IsEnded || now is null || !Array.Exists(OriginsOf(now), one => one.FullName == origin.FullName)))
+        if (external is not null && (Channel.IsEnded || services.Host.Registry.PlacementOf(Channel.Group)?.Stream is null))
         {
             await external.LeaveAsync();
         }

@@ -15,6 +15,9 @@ public sealed partial class StreamFeeds(
 {
     private readonly FeedServices _services = new(host, grains, [.. protocols], remote, time, logger);
 
+    /// <summary>The streams that have had a mirror or source since this server started. One that has lost its last may still have consumers to delete.</summary>
+    private readonly HashSet<string> _copiers = new(StringComparer.Ordinal);
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // These two outlast the feeds, because a server that stops still stores messages until it has handed its streams over.
@@ -24,14 +27,30 @@ public sealed partial class StreamFeeds(
         await Task.WhenAll(republishing, announcing);
     }
 
-    private protected override IEnumerable<Job> ListJobs() =>
-        from stream in Host.Registry.Streams.WithFeeds
-        where stream.Allows(StreamUse.Store)
-        let channel = FindLed(stream)
-        where channel is not null
-        from origin in FeedJob.OriginsOf(stream).Index()
-        let isElsewhere = origin.Item.IsLocal && _services.Remote.IsElsewhere(origin.Item.KeyBeside(stream.Name))
-        select new FeedJob(channel, stream, origin.Item, origin.Index, isElsewhere, _services);
+    private protected override IEnumerable<Job> ListJobs()
+    {
+        var streams = Host.Registry.Streams;
+        _copiers.UnionWith(streams.WithFeeds.Select(static stream => stream.Name));
+        _copiers.RemoveWhere(name => streams.Find(name) is null);
+        List<Job> jobs = [];
+        foreach (var name in _copiers)
+        {
+            if (streams.Find(name) is { } stream && stream.Allows(StreamUse.Store) && FindLed(stream) is { } channel)
+            {
+                var elsewhereCount = 0;
+                foreach (var (place, origin) in FeedJob.OriginsOf(stream).Index())
+                {
+                    var isElsewhere = origin.IsLocal && _services.Remote.IsElsewhere(origin.KeyBeside(stream.Name));
+                    elsewhereCount += isElsewhere ? 1 : 0;
+                    jobs.Add(new FeedJob(channel, stream, origin, place, isElsewhere, _services));
+                }
+
+                jobs.Add(new ConsumerCleanupJob(channel, stream, elsewhereCount, _services));
+            }
+        }
+
+        return jobs;
+    }
 
     private async Task AnnounceAsync(CancellationToken end)
     {

@@ -53,6 +53,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             // A new copy names no incarnation, so that the origin first tells where the start lies.
             var newest = isDirect ? _lastTimestamp : _marks.Newest;
             var report = new CopyReport(isNew ? default : _marks.Origin, newest, _marks.PassedTo, stored ?? []);
+            reader.External?.StoredFrom = _marks.First == 0 ? 0 : Math.Max(_marks.First, _marks.PassedTo + 1);
             var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null, end);
             if (IsOutdated)
             {
@@ -63,8 +64,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             if (excerpt.IsReplaced)
             {
                 // The new origin's clock may be behind that of the old one.
-                _marks = excerpt.Last == 0 ? _marks with { Newest = 0 } : _marks;
-                await BeginAgainAsync(excerpt.Origin ?? default, excerpt.Last);
+                await BeginAgainAsync(excerpt.Origin ?? default, excerpt.Last, newest: excerpt.Last == 0 ? 0 : _marks.Newest);
                 return;
             }
 
@@ -72,6 +72,11 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             {
                 // That reader has judged the origin already.
                 await MarkAsync(_marks with { Origin = excerpt.Origin ?? _marks.Origin });
+            }
+            else
+            {
+                // Only a reader of another cluster keeps the newest time, and would be misled by an old one if the origin leaves this cluster again.
+                await MarkAsync(_marks with { Newest = 0 });
             }
 
             if (reader.External is null && excerpt.Origin is { } found && found != report.Origin)
@@ -140,21 +145,19 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         {
             // An origin from the same backup may still have jobs that are copied. They go, as they would have.
             var passed = known.Group == CopyMarks.RestoredGroup && !isNew ? Math.Min(_marks.PassedTo, after) : after;
-
-            // Only a reader of another cluster keeps the newest time, and would be misled by an old one if the origin leaves this cluster again.
-            await MarkAsync(_marks with { Origin = found, PassedTo = passed, Newest = 0 });
+            await MarkAsync(_marks with { Origin = found, PassedTo = passed });
             return true;
         }
 
         // Where neither side knows where the earlier state ends and new messages begin, copies that come twice are better than none.
-        await BeginAgainAsync(found, isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common);
+        await BeginAgainAsync(found, isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common, newest: 0);
         return false;
     }
 
     /// <summary>Goes on behind a sequence of an origin that was replaced, and says so.</summary>
-    private async Task BeginAgainAsync(StreamIncarnation found, ulong resume)
+    private async Task BeginAgainAsync(StreamIncarnation found, ulong resume, long newest)
     {
-        await MarkAsync(tail => _marks with { Origin = found, PassedTo = resume, From = tail.Messages.NextSequence }, resume);
+        await MarkAsync(tail => _marks with { Origin = found, PassedTo = resume, From = tail.Messages.NextSequence, Newest = newest, First = 0 }, resume);
         _lastTimestamp = 0;
         channel.Report(new StreamEvent(stream.Name, StreamEventKind.OriginReplaced, reader.Origin.Name, resume + 1));
     }
@@ -169,7 +172,8 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         if (reader.External is not null && excerpt.Messages.Length > 0)
         {
             // Before the messages: a time that is too late only costs a second request, while one too early would show a replaced origin.
-            await MarkAsync(_marks with { Newest = Math.Max(_marks.Newest, excerpt.Messages.Max(static message => message.Timestamp)) });
+            var newest = Math.Max(_marks.Newest, excerpt.Messages.Max(static message => message.Timestamp));
+            await MarkAsync(_marks with { Newest = newest, First = _marks.First > 0 ? _marks.First : excerpt.Messages[0].Sequence });
         }
 
         step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
@@ -256,7 +260,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
     private async Task MarkAsync(Func<StreamTail, CopyMarks> make, ulong? position)
     {
         var marks = _marks;
-        await channel.LogSourcesAsync(tail => tail.Sources.Mark(Key, marks = make(tail), position));
+        await channel.LogSourcesAsync(tail => tail.Sources.Mark(Key, marks = make(tail), position, _marks));
         _marks = marks;
     }
 }

@@ -21,6 +21,9 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 
+    /// <summary>For an external origin: the sequence of the first message that was offered to the copy; 0 before that. A start option leaves earlier ones.</summary>
+    public ulong First { get; init; }
+
     public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);
 
     public static CopyMarks Read(IReadOnlyDictionary<string, ulong> logged, string key) => new(
@@ -29,15 +32,18 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         logged.GetValueOrDefault($"{key}\nfrom"))
     {
         Newest = (long)logged.GetValueOrDefault($"{key}\nnewest"),
+        First = logged.GetValueOrDefault($"{key}\nfirst"),
     };
 
-    public SourcePosition[] ToRecords(string key) =>
+    /// <summary>The records that replace the <paramref name="logged"/> marks. Those for an external origin are left out while they are unused.</summary>
+    public SourcePosition[] ToRecords(string key, CopyMarks logged = default) =>
     [
         new() { Source = $"{key}\ngroup", Sequence = Origin.Group },
         new() { Source = $"{key}\ncreated", Sequence = (ulong)Origin.Created },
         new() { Source = $"{key}\npassed", Sequence = PassedTo },
         new() { Source = $"{key}\nfrom", Sequence = From },
-        .. Newest == 0 && From == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
+        .. Newest == 0 && logged.Newest == 0 && From == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
+        .. First == 0 && logged.First == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nfirst", Sequence = First }],
     ];
 }
 

@@ -27,10 +27,10 @@ internal sealed class SourcePositions
     /// <summary>Notes the position that a stored message shows.</summary>
     public void Note(string key, ulong origin, ulong own) => _newest[key] = (origin, own);
 
-    /// <summary>Has a copy's marks written into the log, and a position that no message shows.</summary>
-    public void Mark(string key, CopyMarks marks, ulong? position)
+    /// <summary>Has a copy's marks written into the log in place of the <paramref name="logged"/> ones, and a position that no message shows.</summary>
+    public void Mark(string key, CopyMarks marks, ulong? position, CopyMarks logged = default)
     {
-        _news.AddRange(marks.ToRecords(key));
+        _news.AddRange(marks.ToRecords(key, logged));
         if (position is { } sequence)
         {
             _newest[key] = (sequence, 0);
@@ -38,7 +38,7 @@ internal sealed class SourcePositions
         }
     }
 
-    /// <summary>Has the positions and marks of a backup written into the log.</summary>
+    /// <summary>Has positions and marks written into the log as they are, such as those of a backup.</summary>
     public void Restore(SourceOffset[] places)
     {
         var positions = places.DistinctBy(static place => place.Source).ToDictionary(static place => place.Source, static place => place.Sequence);

@@ -25,13 +25,12 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
     {
         if (origin.External is null)
         {
-            // This server's own API finds the origin's home.
             var named = SettingsCodec.ConfigOf(stream).Origins.FirstOrDefault(one => one.ToSource().Key == origin.Key)?.Consumer;
-            origin = origin with { External = new ExternalOrigin("$JS.API", named?.DeliverSubject ?? "", Id: "") };
+            origin = origin with { External = new ExternalOrigin(CopyConsumerNames.OwnApi, named?.DeliverSubject ?? "", Id: "") };
         }
 
         var account = ChannelKey.Parse(stream.Name).Account;
-        var api = new RemoteApi(new AccountConnection(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
+        var api = Connect(account, origin.External!.Api);
         var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
 
         // The subjects under which Bayou and nats-server announce the API of a domain.
@@ -40,11 +39,23 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
         return reader;
     }
 
+    public OriginConsumers NameConsumers(StreamSettings stream) => new CopyConsumerNames(stream, domain)
+        .List(origin => origin.External is { Api.Length: > 0 } || (origin.IsLocal && IsElsewhere(origin.KeyBeside(stream.Name))));
+
+    public async Task<bool> TryRemoveConsumerAsync(StreamSettings stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end)
+    {
+        await using var api = Connect(ChannelKey.Parse(stream.Name).Account, consumer.Api);
+        return await new ConsumerRemoval(api, consumer).TryAsync(successors, isOverdue, end);
+    }
+
     public IOldAccount OpenOld(string account, IRemoteConnection connection) =>
         new OldAccount(account, new RemoteApi(connection, "$JS.API", "_INBOX", time), MovingTo(account), stored);
 
     public Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun) =>
         MovingTo(ChannelKey.Parse(stream.Name).Account).FinishAsync(AccountStreams.Shown(stream), handover, dryRun);
+
+    private RemoteApi Connect(string account, string prefix) =>
+        new(new AccountConnection(() => (find(account).Router, find(account).Replies)), prefix, "$JSC.R", time);
 
     private MovingStreams MovingTo(string account) => new(find(account).Streams, grains, time);
 }

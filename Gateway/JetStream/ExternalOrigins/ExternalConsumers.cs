@@ -15,7 +15,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
 
     private static readonly int[] UnknownSourcing = [10025, 10185];
 
-    private readonly string _name = NameOf(stream, origin, domain);
+    private readonly string _name = new CopyConsumerNames(stream, domain).Of(origin).Name;
     private bool _isOlder;
     private bool _hasReplacedOlder;
     private RetentionPolicy _retention;
@@ -26,14 +26,19 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     /// <summary>Whether the origin's owner has made the consumer.</summary>
     public bool IsPrepared => origin.Consumer.Length > 0;
 
-    private string AckingName => $"{_name}_ACKS";
+    private string AckingName => CopyConsumerNames.Acking(_name);
 
-    private string KeepingName => $"{_name}_KEEP";
+    private string KeepingName => CopyConsumerNames.Keeping(_name);
 
-    /// <summary>Begins a session that brings every message behind a position; the arguments are those of <see cref="IExternalReader.ReadAsync"/>.</summary>
+    /// <summary>Begins a session that brings every message behind a position. The first arguments are those of <see cref="IExternalReader.ReadAsync"/>.</summary>
+    /// <param name="after">The position.</param>
+    /// <param name="since">The time to begin at.</param>
+    /// <param name="newest">The newest time that was copied.</param>
+    /// <param name="isAllStored">Whether the copy has each matching message that the origin still holds up to the position.</param>
+    /// <param name="end">Ends the wait for the origin.</param>
     /// <returns>The session, and the position at which it begins.</returns>
     /// <exception cref="IOException">The origin does not answer, or refuses.</exception>
-    public async Task<(PushSession Session, ulong After)> OpenAsync(ulong after, long since, long newest, CancellationToken end)
+    public async Task<(PushSession Session, ulong After)> OpenAsync(ulong after, long since, long newest, bool isAllStored, CancellationToken end)
     {
         if (origin.External is not { Api.Length: > 0 } external)
         {
@@ -47,7 +52,10 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
 
         // Asking by time reveals an origin that was replaced: it has newer messages under sequences that are already copied.
         var from = since > 0 ? since : newest > 0 ? newest + TimeSpan.NanosecondsPerTick : 0;
-        var (consumer, config) = await CreateAsync(after, from, end);
+
+        // An earlier consumer may have missed its last acks. A new one begins at the start of a work queue, so that it acknowledges those jobs.
+        var beginsAtStart = isAllStored && _retention == RetentionPolicy.WorkQueue && since == 0 && newest > 0;
+        var (consumer, config) = beginsAtStart ? await CreateAsync(after: 0, from: 0, end) : await CreateAsync(after, from, end);
         if (since == 0 && from > 0 && config.AckPolicy == AckPolicy.None && consumer.Delivered.Stream > after)
         {
             // Its clock may have gone back, so the time is no proof that the messages in between were copied.
@@ -80,16 +88,6 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     /// <summary>Deletes the durable consumers, except one that the origin's owner has prepared.</summary>
     public Task LeaveAsync() =>
         IsPrepared ? Task.CompletedTask : Task.WhenAll(DeleteAsync(_name), DeleteAsync(AckingName), DeleteAsync(KeepingName));
-
-    /// <summary>The name that nats-server would choose, so that either server goes on with the other's consumer after a migration.</summary>
-    private static string NameOf(StreamSettings stream, StreamSource origin, string? domain)
-    {
-        var key = ChannelKey.Parse(stream.Name);
-        var id = SubjectNames.Hash($"{key.Name} {key.Account}{(domain is null ? "" : $" {domain}")}");
-        return stream.Mirror is not null
-            ? $"JS_MIRROR_{id}"
-            : $"JS_SRC_{SubjectNames.Hash(stream.Sources.Count(other => other.Name == origin.Name) > 1 ? $"{id} {origin.Key}" : id)}";
-    }
 
     private async Task<RemoteConsumer> ResetPreparedAsync(CancellationToken end)
     {

@@ -39,6 +39,8 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     public SourceStats Stats { get; private set; } = new();
 
+    public ulong StoredFrom { get; set; }
+
     /// <summary>The watches that call <see cref="OnReturned"/>, which end with the reader.</summary>
     public IReadOnlyList<IDisposable> Watches { get; set; } = [];
 
@@ -142,7 +144,8 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
             return null;
         }
 
-        (_session, after) = await consumers.OpenAsync(after, since, newest, end);
+        var isAllStored = StoredFrom > 0 && stream?.State.FirstSequence >= StoredFrom;
+        (_session, after) = await consumers.OpenAsync(after, since, newest, isAllStored, end);
         (_heard, _heardCount) = (api.Time.GetTimestamp(), 0);
         (_timeout, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _timeout.Ticks, LongestTimeout.Ticks)) : FirstTimeout, false);
         return after;

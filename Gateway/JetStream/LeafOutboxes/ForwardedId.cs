@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 
@@ -6,11 +7,13 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>
 /// The id by which a hub recognises a message that is forwarded again: <c>outbox.sequence.timestamp</c>. The timestamp distinguishes sites that started from
-/// copies of one disk. If the publisher gave an id, that stays, and this one goes into a separate header.
+/// copies of one disk. A publisher's id moves to another header: the outbox has judged it, and the hub would judge it again at another time.
 /// </summary>
 internal static class ForwardedId
 {
     public static ReadOnlySpan<byte> Header => "Bayou-Forwarded"u8;
+
+    private static ReadOnlySpan<byte> PublishersHeader => "Bayou-Publisher-Msg-Id"u8;
 
     public static string Of(long outbox, StoredMessage message) =>
         string.Create(CultureInfo.InvariantCulture, $"{outbox:x}.{message.Sequence}.{message.Timestamp:x}");
@@ -18,8 +21,10 @@ internal static class ForwardedId
     /// <summary>Builds the headers with which a message goes to the hub. Expectation headers are dropped, since the outbox has already checked them.</summary>
     public static byte[] Add(long outbox, StoredMessage message)
     {
-        var name = HeaderBlock.Find(message.Headers, "Nats-Msg-Id"u8).IsEmpty ? "Nats-Msg-Id" : "Bayou-Forwarded";
-        return HeaderBlock.Rewrite(message.Headers, $"{name}: {Of(outbox, message)}\r\n", $"{name}:", "Bayou-Forwarded:", "Nats-Expected-");
+        // A message that has come through another outbox has its publisher's id in that header already.
+        var publishers = HeaderBlock.Find(message.Headers, PublishersHeader).IsEmpty ? HeaderBlock.Find(message.Headers, "Nats-Msg-Id"u8) : [];
+        byte[] added = [.. HeaderBlock.Line(PublishersHeader, publishers), .. Encoding.ASCII.GetBytes($"Nats-Msg-Id: {Of(outbox, message)}\r\n")];
+        return HeaderBlock.Rewrite(message.Headers, added.AsSpan(), "Nats-Msg-Id:", "Bayou-Forwarded:", "Nats-Expected-");
     }
 
     /// <summary>Builds the headers of the copy for MQTT sessions. A nats-server stores it as it is, so none of them may instruct a stream.</summary>
@@ -28,7 +33,7 @@ internal static class ForwardedId
 
     public static byte[] Remove(ReadOnlySpan<byte> headers) => HeaderBlock.Rewrite(headers, "", "Bayou-Forwarded:");
 
-    /// <summary>The id among the headers of a message that the hub has stored; null for none.</summary>
+    /// <summary>The id of a message that the hub has stored; null for none. Version 0.4 put it into a header of its own if the publisher gave one.</summary>
     public static string? Find(ReadOnlySpan<byte> headers) =>
         HeaderBlock.FindText(headers, Header) ?? HeaderBlock.FindText(headers, "Nats-Msg-Id"u8);
 

@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records.Jobs;
@@ -9,14 +10,15 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>
 /// Publishes the messages of an outbox at the hub, and removes those that a stream there has acknowledged. They go in bursts, each after the last is
-/// stored. After any failure the next burst is one message, so that none overtakes a message that the hub goes on refusing. Two servers that forward at once
-/// do no harm: each sends in order, and the ids keep repetitions out. One caller at a time.
+/// stored. After any failure the next burst is one message, so that none overtakes a message that the hub goes on refusing. A message that can never pass is
+/// set aside. Two servers that forward at once do no harm: each sends in order, and the ids keep repetitions out. One caller at a time.
 /// </summary>
 /// <param name="outbox">The stream.</param>
-/// <param name="maxInFlight">The longest burst.</param>
+/// <param name="options">The remote's settings.</param>
 /// <param name="time">The clock for timeouts.</param>
-/// <param name="status">Gets the reason why the next message is not stored at the hub.</param>
-internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider time, JobStatus status)
+/// <param name="status">Gets the reason why a message is not stored at the hub.</param>
+/// <param name="announce">Gets the sequence of each message that is set aside, and the reason.</param>
+internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvider time, JobStatus status, Action<ulong, string> announce)
 {
     /// <summary>The wait for the next ack, before and after the hub has shown that it has read the burst.</summary>
     private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(1);
@@ -27,8 +29,12 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     /// <summary>The hub is trusted to remember an id for this long. Its duplicate window is two minutes by default.</summary>
     private static readonly TimeSpan Remembered = TimeSpan.FromSeconds(20);
 
+    /// <summary>A hub that takes other subjects may lack the stream for one for this long, as while it starts, before messages are set aside.</summary>
+    private static readonly TimeSpan UnwantedTime = TimeSpan.FromMinutes(1);
+
     private readonly AccountConnection _connection = new(() => (outbox.Api.Router, outbox.Api.Replies));
     private readonly HubAcks _acks = new(time);
+    private readonly OutboxQueue _queue = new(outbox, time);
 
     /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
     private ulong _searchedTo;
@@ -37,66 +43,105 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     /// <summary>Messages that the hub may have without an ack were first sent after this time; null if that is not known.</summary>
     private long? _sentSince;
 
+    /// <summary>The first message for which the hub has had no stream, and since when; null once it has passed.</summary>
+    private (ulong Sequence, long Since)? _unwanted;
+
+    /// <summary>Tells of the last message that was set aside or refused again.</summary>
+    private string? _asideReason;
+
     /// <summary>Forwards until <paramref name="end"/> is cancelled.</summary>
     /// <exception cref="IOException">The outbox has been deleted.</exception>
     public async Task RunAsync(HubConnection hub, CancellationToken end)
     {
+        _acks.Receiver = HubReceiver.Of(options, hub);
         await using var subscription = await _connection.SubscribeAsync(_acks.Subjects, _acks.Take);
+        await _queue.BeginAsync(end);
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
-        await using var api = new RemoteApi(_connection, $"$JS.{hub.Domain}.API", "_INBOX", time);
+        await using var api = new RemoteApi(_connection, $"$JS.{_acks.Receiver.Domain}.API", "_INBOX", time);
         var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
         while (true)
         {
-            var waiting = await outbox.ReadAsync(end);
-            var (storedCount, problem) = isInDoubt && IsForgotten(hub) ? await SearchAsync(search, waiting, end) : (0, null);
-            if (storedCount == 0 && problem is null && waiting is not [] && !(isInDoubt && IsForgotten(hub)))
+            var waiting = await _queue.ReadAsync(end);
+            var outcome = isInDoubt && IsForgotten ? await SearchAsync(search, waiting, end) : new Outcome(0, null);
+            if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
             {
                 search.End();
-                (storedCount, problem) = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
-                (length, isInDoubt) = problem is null ? (Math.Min(2 * length, maxInFlight), false) : (1, true);
+                outcome = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
+                (length, isInDoubt) = outcome.Problem is null ? (Math.Min(2 * length, options.MaxInFlight), false) : (1, true);
             }
 
-            if (storedCount > 0 && !await TrySendMqttCopiesAsync(hub, waiting[..storedCount], end))
+            var stored = waiting.Take(outcome.Count).Where(message => _acks.IsStored(message.Sequence));
+            if (!await TrySendMqttCopiesAsync(hub, stored, end))
             {
-                (storedCount, problem) = (0, "the connection has ended before its copy for MQTT sessions");
+                outcome = new Outcome(0, "the connection has ended before its copy for MQTT sessions");
             }
 
-            if (storedCount > 0)
+            if (outcome.Count > 0)
             {
-                var last = waiting[storedCount - 1].Sequence;
-                await outbox.RemoveAsync(last, end);
-                _acks.ForgetBefore(last + 1);
-                hub.Count(storedCount);
+                await FinishAsync(hub, waiting[..outcome.Count], outcome.Aside, end);
             }
 
-            if (problem is null)
+            if (outcome.Problem is { } problem)
             {
-                status.Proceed();
-                end.ThrowIfCancellationRequested();
-            }
-            else
-            {
-                status.Stand($"message {waiting[storedCount].Sequence} of {outbox.Name} waits: {problem}");
+                status.Stand($"message {waiting[outcome.Count].Sequence} of {outbox.Name} waits: {problem}");
                 await Task.Delay(Pause, time, end);
+                continue;
             }
+
+            if (outcome.Count == waiting.Length && await _queue.TryOfferAsync(end))
+            {
+                _sentSince = time.GetTimestamp();
+            }
+
+            ShowProgress();
+            end.ThrowIfCancellationRequested();
         }
     }
 
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
-    private bool IsForgotten(HubConnection hub) => hub.Domain.Length > 0 && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+    private bool IsForgotten => _acks.Receiver.Domain is { Length: > 0 } && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+
+    private void ShowProgress()
+    {
+        if (_queue.HasAside && _asideReason is { } reason)
+        {
+            status.StandQuietly(reason);
+        }
+        else
+        {
+            status.Proceed();
+        }
+    }
+
+    private async Task FinishAsync(HubConnection hub, StoredMessage[] messages, Dictionary<ulong, string> aside, CancellationToken end)
+    {
+        var wasAside = _queue.IsOffering;
+        await _queue.FinishAsync(messages, aside, end);
+        _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
+        _acks.ForgetBefore(messages[^1].Sequence + 1);
+        hub.Count(storedCount: messages.Length - aside.Count, asideCount: wasAside ? 0 : aside.Count);
+        foreach (var (sequence, reason) in aside)
+        {
+            _asideReason = $"message {sequence} of {outbox.Name} is set aside: {reason}";
+            if (!wasAside)
+            {
+                announce(sequence, reason);
+            }
+        }
+    }
 
     /// <summary>
     /// Looks for all messages that may have been sent, since the hub may have refused one and stored the next. Counts the first ones that it has. Stops after a
     /// second, so that they are removed before the connection breaks again.
     /// </summary>
-    private async Task<(int StoredCount, string? Problem)> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
+    private async Task<Outcome> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
     {
         var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
         try
         {
-            var doubted = waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
+            var doubted = waiting.Take(options.MaxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
             foreach (var (place, message) in doubted.Index())
             {
                 if (!search.Knows(message))
@@ -114,7 +159,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
                 }
 
                 _searchedTo = message.Sequence;
-                if (time.GetElapsedTime(begun) >= LongestSearch)
+                if (time.GetElapsedTime(begun) >= LongestSearch && place < doubted.Count - 1)
                 {
                     isOver = false;
                     break;
@@ -129,57 +174,77 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         }
 
         var count = waiting.TakeWhile(message => _acks.IsStored(message.Sequence)).Count();
-        return (count, count < waiting.Length ? problem : null);
+        return new Outcome(count, count < waiting.Length ? problem : null);
     }
 
-    /// <summary>Sends a burst, and counts its first messages that are stored. The problem is that of the next one.</summary>
-    private async Task<(int StoredCount, string? Problem)> SendAsync(HubConnection hub, StoredMessage[] burst, CancellationToken end)
+    /// <summary>Sends a burst, and finds out what has become of its first messages.</summary>
+    private async Task<Outcome> SendAsync(HubConnection hub, StoredMessage[] burst, CancellationToken end)
     {
         _sentSince = burst[0].Sequence > _lastSent ? time.GetTimestamp() : _sentSince;
         _acks.ForgetBefore(burst[0].Sequence);
         _acks.Read();
-        var (sentCount, obstacle) = (0, default(string));
-        while (sentCount < burst.Length && (obstacle = Send(hub, burst[sentCount])) is null)
+        var (sent, unsent, wantsOthers) = (new List<ulong>(), new Dictionary<ulong, HubRefusal>(), new Lazy<bool>(() => hub.WantsAny(options.Subjects)));
+        foreach (var message in burst)
         {
-            sentCount++;
-        }
-
-        hub.Flush();
-        for (var answered = 0; answered < sentCount;)
-        {
-            if (_acks.IsAnswered(burst[answered].Sequence))
+            if (Send(hub, message, wantsOthers) is not { } obstacle)
             {
-                answered++;
+                sent.Add(message.Sequence);
+                continue;
             }
-            else if (!await HearAsync(hub, end))
+
+            unsent[message.Sequence] = obstacle;
+            if (!SetsAside(obstacle))
             {
                 break;
             }
         }
 
-        var first = Array.FindIndex(burst, message => !_acks.IsStored(message.Sequence));
-        return first < 0 ? (burst.Length, null)
-            : first == sentCount ? (first, obstacle)
-            : (first, _acks.FindRefusal(burst[first].Sequence) is { } error ? $"the hub says: {error.Description}" : "no stream of the hub acknowledges it");
+        hub.Flush();
+        await AwaitAnswersAsync(hub, sent, end);
+        var aside = new Dictionary<ulong, string>();
+        foreach (var (place, message) in burst.Index().Where(one => !_acks.IsStored(one.Item.Sequence)))
+        {
+            var refusal = unsent.GetValueOrDefault(message.Sequence) ?? _acks.FindRefusal(message.Sequence);
+            if (refusal is null || !SetsAside(refusal))
+            {
+                return new Outcome(place, refusal?.Reason ?? _acks.ExplainSilence(message.Sequence)) { Aside = aside };
+            }
+
+            aside[message.Sequence] = refusal.Reason;
+        }
+
+        return new Outcome(burst.Length, null) { Aside = aside };
     }
 
-    private string? Send(HubConnection hub, StoredMessage message)
+    /// <summary>An owner who allows one message in flight asks for strict order. A message that is offered again has lost its place already.</summary>
+    private bool SetsAside(HubRefusal refusal) => _queue.IsOffering || (refusal.IsLasting && options.MaxInFlight > 1);
+
+    /// <summary>Queues a message unless the hub has it, and returns why it cannot.</summary>
+    private HubRefusal? Send(HubConnection hub, StoredMessage message, Lazy<bool> wantsOthers)
     {
         _lastSent = Math.Max(_lastSent, message.Sequence);
-        return _acks.IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
+        var obstacle = _acks.IsStored(message.Sequence) ? HubObstacle.None : hub.Send(new PublishedMessage
         {
             Subject = message.EncodeSubject(),
             ReplyTo = _acks.Expect(message.Sequence),
             Headers = ForwardedId.Add(outbox.Created, message),
             Payload = message.Payload,
         });
+        return obstacle switch
+        {
+            HubObstacle.None => null,
+            HubObstacle.NoHeaders => new("the hub takes no headers", IsLasting: false),
+            HubObstacle.TooLarge => new("it is larger than the hub's max_payload", IsLasting: true),
+            HubObstacle.Congested => new("the connection is congested", IsLasting: false),
+            _ => new("the hub has no stream for its subject, or does not permit it", StaysUnwanted(message, wantsOthers.Value)),
+        };
     }
 
     /// <summary>
     /// Sends the copies from which the hub's MQTT sessions get messages of QoS 1 and 2, if it wants them; false if it may not have read them. They follow the
     /// acks, so that a message that the hub goes on refusing is not copied with each try.
     /// </summary>
-    private async Task<bool> TrySendMqttCopiesAsync(HubConnection hub, StoredMessage[] stored, CancellationToken end)
+    private async Task<bool> TrySendMqttCopiesAsync(HubConnection hub, IEnumerable<StoredMessage> stored, CancellationToken end)
     {
         var isSent = false;
         foreach (var message in stored)
@@ -189,7 +254,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             {
                 byte[] subject = [.. SubjectRules.MqttCopyPrefix, .. message.EncodeSubject()];
                 var headers = ForwardedId.AddToCopy(outbox.Created, message);
-                isSent |= hub.Send(new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload }) is null;
+                isSent |= hub.Send(new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload }) == HubObstacle.None;
             }
         }
 
@@ -203,15 +268,44 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         return hub.IsOurs;
     }
 
-    /// <summary>Waits for the next acks; false if none comes. Waits again once the hub has read all messages, since the connection may be slow.</summary>
-    private async Task<bool> HearAsync(HubConnection hub, CancellationToken end)
+    /// <summary>If the hub takes none of the forwarded subjects, no message could pass in place of this one, so all keep their order.</summary>
+    private bool StaysUnwanted(StoredMessage message, bool wantsOthers)
     {
-        if (await _acks.ReadAsync(AckWait, end))
-        {
-            return true;
-        }
+        _unwanted = wantsOthers ? _unwanted ?? (message.Sequence, time.GetTimestamp()) : null;
+        return _unwanted is { } first && time.GetElapsedTime(first.Since) >= UnwantedTime;
+    }
 
-        await hub.SettleAsync().WaitAsync(end);
-        return await _acks.ReadAsync(AckWait, end);
+    /// <summary>Waits until all messages are stored, or no further answer comes.</summary>
+    private async Task AwaitAnswersAsync(HubConnection hub, List<ulong> sent, CancellationToken end)
+    {
+        for (var stored = 0; stored < sent.Count;)
+        {
+            if (_acks.IsStored(sent[stored]))
+            {
+                stored++;
+                continue;
+            }
+
+            // A refusal may come from another leaf, before the hub's own answer.
+            var limit = _acks.FindRefusal(sent[stored]) is { IsLasting: false } ? Pause : AckWait;
+            if (!await _acks.ReadAsync(limit, end))
+            {
+                // The connection may be slow, so wait again once the hub has read all messages.
+                await hub.SettleAsync().WaitAsync(end);
+                if (!await _acks.ReadAsync(limit, end))
+                {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// <summary>The fate of the first messages that were read.</summary>
+    /// <param name="Count">So many are stored or set aside.</param>
+    /// <param name="Problem">Why the next one waits; null if it has not been tried.</param>
+    private sealed record Outcome(int Count, string? Problem)
+    {
+        /// <summary>The reasons of those that are set aside, by their sequences.</summary>
+        public Dictionary<ulong, string> Aside { get; init; } = [];
     }
 }

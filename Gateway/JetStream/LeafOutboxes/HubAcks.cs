@@ -13,16 +13,20 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 internal sealed class HubAcks(TimeProvider time)
 {
     private readonly string _inbox = $"_INBOX.{RemoteApi.NewName()}.";
-    private readonly Channel<(ulong Sequence, ApiError? Error)> _arrived = Channel.CreateBounded<(ulong, ApiError?)>(4 * ForwardOptions.MostInFlight);
-    private readonly Dictionary<ulong, ApiError?> _answers = [];
-    private readonly HashSet<ulong> _sent = [];
+    private readonly Channel<(ulong Sequence, RemotePubAck Ack)> _arrived = Channel.CreateBounded<(ulong, RemotePubAck)>(4 * ForwardOptions.MostInFlight);
+    private readonly Dictionary<ulong, HubRefusal?> _answers = [];
+
+    /// <summary>The messages that were sent, each with the last ack of a stream that is not the receiver.</summary>
+    private readonly Dictionary<ulong, RemotePubAck?> _sent = [];
+
+    public HubReceiver Receiver { get; set; } = new(Domain: null, Stream: null);
 
     public string Subjects => _inbox + "*";
 
     /// <summary>Notes that a message is sent, and returns the subject for its answer.</summary>
     public byte[] Expect(ulong sequence)
     {
-        _sent.Add(sequence);
+        _sent[sequence] = null;
         _answers.Remove(sequence);
         return Encoding.ASCII.GetBytes(_inbox + sequence.ToString(CultureInfo.InvariantCulture));
     }
@@ -33,22 +37,25 @@ internal sealed class HubAcks(TimeProvider time)
         if (answer.Subject.Length > _inbox.Length && Utf8Parser.TryParse(answer.Subject.AsSpan(_inbox.Length), out ulong sequence, out _)
             && ApiJson.TryRead<RemotePubAck>(answer.Payload, out var ack) && ack is { Stream.Length: > 0 } and ({ Error: not null } or { Seq: > 0 }))
         {
-            _arrived.Writer.TryWrite((sequence, ack.Error));
+            _arrived.Writer.TryWrite((sequence, ack));
         }
     }
 
     /// <summary>Notes that a search has found a message at the hub.</summary>
     public void NoteStored(ulong sequence)
     {
-        _sent.Add(sequence);
+        _sent[sequence] = null;
         _answers[sequence] = null;
     }
 
-    public bool IsAnswered(ulong sequence) => _answers.ContainsKey(sequence);
-
     public bool IsStored(ulong sequence) => _answers.TryGetValue(sequence, out var error) && error is null;
 
-    public ApiError? FindRefusal(ulong sequence) => _answers.GetValueOrDefault(sequence);
+    public HubRefusal? FindRefusal(ulong sequence) => _answers.GetValueOrDefault(sequence);
+
+    /// <summary>The reason for a message that the receiver has not answered.</summary>
+    public string ExplainSilence(ulong sequence) => _sent.GetValueOrDefault(sequence) is { } other
+        ? $"no stream of the hub acknowledges it, only {other.Stream} of the domain \"{other.Domain}\"; forward can name a domain and a stream"
+        : "no stream of the hub acknowledges it";
 
     /// <summary>Reads the answers that have arrived; false if there are none.</summary>
     public bool Read()
@@ -57,9 +64,9 @@ internal sealed class HubAcks(TimeProvider time)
         while (_arrived.Reader.TryRead(out var answer))
         {
             hasRead = true;
-            if (_sent.Contains(answer.Sequence) && !IsStored(answer.Sequence))
+            if (_sent.ContainsKey(answer.Sequence) && !IsStored(answer.Sequence))
             {
-                _answers[answer.Sequence] = answer.Error;
+                Note(answer.Sequence, answer.Ack);
             }
         }
 
@@ -79,10 +86,27 @@ internal sealed class HubAcks(TimeProvider time)
     /// <summary>Forgets the messages before a sequence, which have left the outbox.</summary>
     public void ForgetBefore(ulong first)
     {
-        foreach (var sequence in _sent.Where(sequence => sequence < first).ToList())
+        foreach (var sequence in _sent.Keys.Where(sequence => sequence < first).ToList())
         {
             _sent.Remove(sequence);
             _answers.Remove(sequence);
+        }
+    }
+
+    private void Note(ulong sequence, RemotePubAck ack)
+    {
+        if (!Receiver.MayHaveSent(ack))
+        {
+            _sent[sequence] = ack.Error is null ? ack : _sent[sequence];
+        }
+        else if (ack.Error is null)
+        {
+            _answers[sequence] = null;
+        }
+        else if (FindRefusal(sequence) is not { IsLasting: false })
+        {
+            // Of two refusals either may be the hub's. The passing one counts, since it sets nothing aside.
+            _answers[sequence] = HubRefusal.Of(ack.Error);
         }
     }
 }

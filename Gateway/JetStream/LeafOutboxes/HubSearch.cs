@@ -1,6 +1,4 @@
-using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.ExternalOrigins;
-using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
@@ -22,6 +20,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     /// <summary>The stream of each subject that was looked up, and its last message. They hold for as long as nothing is sent.</summary>
     private readonly Dictionary<string, (string? Stream, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
 
+    private readonly HubMessages _messages = new(api);
     private int _lookupCount = 1;
 
     /// <summary>Looks up the subjects of the first messages at once, as many as the connection has brought back quickly.</summary>
@@ -69,14 +68,14 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
             return false;
         }
 
-        if (low > 1 && last.Id != wanted && await ReadAsync(stream, message.Subject, low, end) is { } next && next.Id == wanted)
+        if (low > 1 && last.Id != wanted && await _messages.ReadAsync(stream, message.Subject, low, end) is { } next && next.Id == wanted)
         {
             _found[stream] = next.Sequence;
             return true;
         }
 
         StoredId? probe = last;
-        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await ReadAsync(stream, message.Subject, from, end))
+        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await _messages.ReadAsync(stream, message.Subject, from, end))
         {
             if (id == wanted)
             {
@@ -97,34 +96,5 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     }
 
     private async Task<(string? Stream, StoredId? Last)> LookUpAsync(string subject, CancellationToken end) =>
-        await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { Streams: [var stream, ..] }
-            ? (stream, await ReadAsync(stream, subject, from: null, end))
-            : default;
-
-    /// <summary>The first message of a subject from a sequence on; without one, the last.</summary>
-    private async Task<StoredId?> ReadAsync(string stream, string subject, ulong? from, CancellationToken end)
-    {
-        JsonObject request = from is null ? new() { ["last_by_subj"] = subject } : new() { ["seq"] = from, ["next_by_subj"] = subject };
-        return (await AskAsync<RemoteGet>($"STREAM.MSG.GET.{stream}", request, end))?.Message is { Sequence: > 0 } found
-            ? new StoredId(found.Sequence, ForwardedId.Find(found.Headers))
-            : null;
-    }
-
-    /// <summary>Null if the request is not permitted, or is refused for good.</summary>
-    private async Task<T?> AskAsync<T>(string request, JsonObject body, CancellationToken end)
-        where T : RemoteAnswer, new()
-    {
-        try
-        {
-            var answer = await api.AskAsync<T>(request, body.ToJsonString(), end);
-            var isPassing = answer.Error?.ErrorCode is { } code && (code == ApiErrors.ClusterNotAvail.ErrorCode || code == ApiErrors.StreamStopped.ErrorCode);
-            return answer.Error is null || isPassing ? RemoteApi.Require(answer) : null;
-        }
-        catch (UnansweredException exception) when (exception.InnerException is not TimeoutException)
-        {
-            return null;
-        }
-    }
-
-    private readonly record struct StoredId(ulong Sequence, string? Id);
+        await _messages.FindStreamAsync(subject, end) is { } stream ? (stream, await _messages.ReadAsync(stream, subject, from: null, end)) : default;
 }

@@ -14,8 +14,6 @@ internal sealed record OutboxServices(IGrainFactory Grains, StoredMessages Store
 /// <summary>The ordinary stream in which messages wait for a hub. It captures the forwarded subjects, and answers their publishers.</summary>
 internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServices services)
 {
-    private ulong _after;
-
     public JetStreamApi Api => api;
 
     public string Name => stream.Name;
@@ -56,28 +54,38 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
         return new Outbox(api, await api.Streams.FindAsync(options.Stream) ?? throw Gone(), services);
     }
 
-    /// <summary>Reads the oldest messages; empty after some seconds without one.</summary>
+    /// <summary>Reads the messages behind a sequence, and says how far it has looked. Empty after some seconds without one.</summary>
     /// <exception cref="IOException">The stream has been deleted.</exception>
-    public async Task<StoredMessage[]> ReadAsync(CancellationToken end)
+    public async Task<(StoredMessage[] Messages, ulong Last)> ReadAsync(ulong after, CancellationToken end)
     {
-        var request = new ExcerptRequest(_after, Since: 0, Filters: [], Copier: "");
-        var excerpt = await LeaderCalls.RetryAsync(services.Time, () => Grain.CopyAsync(request), end).WaitAsync(end);
-        if (excerpt is null || excerpt.Origin?.Created != stream.Created)
-        {
-            throw Gone();
-        }
-
-        _after = excerpt.Messages is [var first, ..] ? first.Sequence - 1 : excerpt.Last;
-        return Array.ConvertAll(excerpt.Messages, services.Stored.Open);
+        var excerpt = await CallAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: "")), end);
+        return excerpt is null || excerpt.Origin?.Created != stream.Created
+            ? throw Gone()
+            : (Array.ConvertAll(excerpt.Messages, services.Stored.Open), excerpt.Last);
     }
 
     /// <summary>Removes the messages up to a sequence.</summary>
-    /// <exception cref="IOException">The stream has been deleted. A new one of its name has other messages under these sequences.</exception>
-    public async Task RemoveAsync(ulong last, CancellationToken end)
+    /// <exception cref="IOException">The stream has been deleted.</exception>
+    public Task PurgeAsync(ulong last, CancellationToken end) => CallAsync(() => Grain.PurgeAsync(new StreamPurge(Before: last + 1)), end);
+
+    /// <summary>Removes one message.</summary>
+    /// <exception cref="IOException">The stream has been deleted.</exception>
+    public Task RemoveAsync(ulong sequence, CancellationToken end) => CallAsync(() => Grain.RemoveAsync(sequence, isErasure: false), end);
+
+    /// <summary>Reads the marks, and the sequence of the first message; null if there is no message.</summary>
+    /// <exception cref="IOException">The stream has been deleted.</exception>
+    public async Task<(OutboxMarks Marks, ulong? First)> ReadMarksAsync(CancellationToken end)
     {
-        await LeaderCalls.RetryAsync(services.Time, () => Exists ? Grain.PurgeAsync(new StreamPurge(Before: last + 1)) : throw Gone(), end).WaitAsync(end);
-        _after = last;
+        var stats = await CallAsync(() => Grain.InspectAsync(new StreamQuestion(WantsMemory: true)), end) ?? throw Gone();
+        return (OutboxMarks.Read(stats.Memory?.Sources ?? [], stats.LastSequence), stats.Messages > 0 ? stats.FirstSequence : null);
     }
 
+    /// <exception cref="IOException">The stream has been deleted.</exception>
+    public Task WriteMarksAsync(OutboxMarks marks, CancellationToken end) => CallAsync(() => Grain.RestoreSourcesAsync(marks.ToOffsets()), end);
+
     private static IOException Gone() => new("it has been deleted");
+
+    /// <summary>Calls the stream's leader while the stream exists. A new one of its name has other messages under the same sequences.</summary>
+    private Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken end) =>
+        LeaderCalls.RetryAsync(services.Time, () => Exists ? call() : throw Gone(), end).WaitAsync(end);
 }

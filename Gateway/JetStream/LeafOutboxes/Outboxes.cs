@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Records;
 using Bayou.Records.Jobs;
 using Microsoft.Extensions.Hosting;
@@ -66,7 +68,20 @@ internal sealed partial class Outboxes(
         return outbox;
     }
 
-    private Forwarder CreateForwarder(Outbox outbox, LeafRemote remote, JobStatus status) => new(outbox, remote.Forward!.MaxInFlight, services.Time, status);
+    private Forwarder CreateForwarder(Outbox outbox, LeafRemote remote, JobStatus status)
+    {
+        var announcements = new SetAsideLimit();
+        return new Forwarder(outbox, remote.Forward!, services.Time, status, Announce);
+
+        void Announce(ulong sequence, string reason)
+        {
+            if (announcements.TryTake(services.Time.GetElapsedTime(0)))
+            {
+                LogSetAside(logger, remote, sequence, outbox.Name, reason);
+                outbox.Api.Advisories.Tell(StreamEvent.SetAside(outbox.Name, origin: null, sequence, reason));
+            }
+        }
+    }
 
     private void WarnIfLeft(LeafRemote remote)
     {
@@ -84,6 +99,9 @@ internal sealed partial class Outboxes(
 
     [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} in account {Account} is no longer forwarded, but stores its subjects until it is deleted")]
     private static partial void LogLeft(ILogger logger, string stream, string account);
+
+    [LoggerMessage(3268, LogLevel.Warning, "Forwarding to {Remote} has set aside message {Sequence} of {Stream}: {Reason}")]
+    private static partial void LogSetAside(ILogger logger, LeafRemote remote, ulong sequence, string stream, string reason);
 
     /// <summary>Opens the outbox of one remote, also after it was deleted, and forwards it over one connection after the other.</summary>
     private sealed class OutboxJob(

@@ -84,6 +84,8 @@ internal sealed record RemotePubAck : RemoteAnswer
 {
     public string? Stream { get; init; }
 
+    public string? Domain { get; init; }
+
     public ulong Seq { get; init; }
 }
 

@@ -12,8 +12,10 @@ internal sealed partial class MessageDispatcher
     /// <summary>Queues a message of an outbox for its hub alone, and for each queue group there. False if it is unwanted there, or denied.</summary>
     public bool TryForward(LeafPeer hub, in PublishedMessage unmeasured)
     {
-        var (isWanted, groups) = (false, new HashSet<byte[]>(Utf8KeyComparer.Instance));
-        foreach (var interest in Match(unmeasured.Subject).Forwarded)
+        // The hub is among the ordinary receivers if a reload has taken the subject out of forward.
+        var match = Match(unmeasured.Subject);
+        var (isWanted, groups) = (Array.IndexOf(match.Peers, hub) >= 0, new HashSet<byte[]>(Utf8KeyComparer.Instance));
+        foreach (var interest in match.Forwarded.Concat(match.QueueGroups.SelectMany(static group => group.Remotes).Where(static one => one.Import is null)))
         {
             isWanted |= interest.Peer == hub;
             if (interest.Peer == hub && interest.QueueGroup is { } group && groups.Add(group))

@@ -150,7 +150,13 @@ public sealed record ForwardOptions
     /// <summary>Replicas of the outbox; 0 for one on each server, up to three.</summary>
     public int Replicas { get; init; }
 
-    /// <summary>Most messages that are sent before the first of them is acknowledged. Default 256.</summary>
+    /// <summary>The JetStream domain whose streams may acknowledge messages; null for the one that the hub names.</summary>
+    public string? HubDomain { get; init; }
+
+    /// <summary>The only stream that may acknowledge messages; null for any of that domain.</summary>
+    public string? HubStream { get; init; }
+
+    /// <summary>Most messages that are sent before the first of them is acknowledged. With 1, none is set aside. Default 256.</summary>
     public int MaxInFlight { get; init; } = 256;
 
     /// <summary>The name of the outbox. The sign in front keeps it apart from the streams of users, since its messages are removed.</summary>

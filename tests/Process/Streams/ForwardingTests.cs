@@ -104,7 +104,7 @@ public sealed class ForwardingTests : IAsyncDisposable
     {
         var (hub, shop) = (await StartHubAsync(kind), await StartShopAsync(UrlOf(_port), "no_randomize: true"));
         var (centre, till) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(shop));
-        await UntilOpenedAsync(() => ReloadAsync(shop, "no_randomize: true", "forward { subjects: \"SALES.>\", max_bytes: 1000 }"));
+        await UntilOpenedAsync(() => ReloadAsync(shop, "no_randomize: true", "forward { subjects: \"SALES.>\", max_bytes: 1000, max_in_flight: 1 }"));
         await SellAsync(till, 1, 1, padding: 500);
         await SellAsync(till, 2, 1);
         Assert.Contains("maximum bytes exceeded", (await till.Connection.RequestAsync("SALES.a", new byte[600])).Text, StringComparison.Ordinal);

@@ -8,12 +8,11 @@ namespace Bayou.Workloads.Edges;
 /// <summary>Leaves that store messages and forward them to a stream of the hub, which may be full at times, and may share its subjects.</summary>
 public sealed class ForwardWorkload(World world) : Workload(world)
 {
-    private const string Stream = "TRIPS";
+    public const string Stream = "TRIPS";
     private const string Cache = "SEEN_TRIPS";
 
     private readonly List<Truck> _trucks = [];
     private readonly List<Depot> _depots = [];
-    private readonly HashSet<Message> _takenByDepots = [];
     private Account _account = null!;
     private RelayedStream _hub = null!;
     private JsonObject _config = null!;
@@ -35,7 +34,6 @@ public sealed class ForwardWorkload(World world) : Workload(world)
     {
         var home = Random.Pick(World.Regions);
         var stored = Ledger.Open("forwarding", Stream, _account, new Promise(Repeats.Never, message => TruckOf(message).OrderKeyOf(message)));
-        stored.Circumstance = CircumstanceOf;
         _hub = new RelayedStream(this, home, _account, Stream, stored);
         _config = new JsonObject
         {
@@ -93,7 +91,6 @@ public sealed class ForwardWorkload(World world) : Workload(world)
             }
         }
 
-        await Task.WhenAll(_depots.Select(FindTakenAsync));
         _hub.Judge();
     }
 
@@ -101,27 +98,9 @@ public sealed class ForwardWorkload(World world) : Workload(world)
         Task.WhenAll([_hub.CheckRestoredAsync(backup), .. _trucks.Select(truck => truck.CheckRestoredAsync(backup))]);
 
     /// <summary>Whether it has a leaf's id, which has three parts.</summary>
-    private static bool IsForwarded(StoredMessage stored) =>
-        (stored.Headers["Bayou-Forwarded"] ?? stored.Headers[JetStreamClient.MessageId])?.Split('.').Length == 3;
+    private static bool IsForwarded(StoredMessage stored) => stored.Headers[JetStreamClient.MessageId]?.Split('.').Length == 3;
 
     private Truck TruckOf(Message message) => _trucks.Single(truck => message.Subject.Split('.')[1] == truck.Site.Name);
-
-    private string? CircumstanceOf(Message message) => TruckOf(message).HasUsedId(message) ? "with an id that was last used before the duplicate window"
-        : _takenByDepots.Contains(message) ? "while another leaf has a stream on its subject"
-        : null;
-
-    /// <summary>Finds the messages that the hub lacks and a depot has acknowledged. One in memory may have lost them since.</summary>
-    private async Task FindTakenAsync(Depot depot)
-    {
-        var lacking = _hub.Destination.Missing.Where(message => TruckOf(message) == depot.Truck && !_hub.Has(message)).ToList();
-        if (lacking.Count > 0)
-        {
-            var isThere = (await depot.Client.InsistAsync($"STREAM.INFO.{depot.Stream}")).IsSuccess;
-            var kept = (isThere ? await depot.Client.ReadAsync(depot.Stream) : []).Select(stored => Ledger.Find(stored.Payload)).ToHashSet();
-            _takenByDepots.UnionWith(
-                lacking.Where(message => kept.Contains(message) || (depot.IsInMemory && depot.Site.Troubles.AreBetween(message.SentAt, World.Now))));
-        }
-    }
 
     /// <summary>Only ever raises the limit, since a lower one would remove messages.</summary>
     private async Task MakeRoomAsync()

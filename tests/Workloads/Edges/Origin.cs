@@ -27,12 +27,7 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
     /// <summary>Whether all copies are known to have their consumers here.</summary>
     public bool IsRead { get; set; }
 
-    /// <summary>The messages that were published before a copy last removed it from its sources.</summary>
-    public List<Message> BeforeRemoval { get; set; } = [];
-
     public IEnumerable<Message> Messages => _stored.Invited;
-
-    public bool Has(Message message) => message.Subject.StartsWith($"{subject}.", StringComparison.Ordinal);
 
     /// <summary>Its entry as a mirror or source. A filter that takes all its subjects changes nothing but the way.</summary>
     public JsonObject Describe(bool isFiltered) => new()
@@ -83,7 +78,7 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
     }
 
     /// <summary>Checks that it has all messages, or none if copying removes them.</summary>
-    public async Task SettleAsync(string? circumstance)
+    public async Task SettleAsync()
     {
         if (Keeps)
         {
@@ -96,12 +91,7 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
         {
             var consumers = await _client.CallAsync($"CONSUMER.NAMES.{name}");
             var left = (await _client.ReadAsync(name)).ConvertAll(stored => workload.Ledger.Find(stored.Payload)!);
-            circumstance ??= retention == "workqueue" && left.TrueForAll(message => BeforeRemoval.Contains(message) && Copies[0].Has(message))
-                ? "which it copied before the source was removed and added again"
-                : null;
-            const string Symptom = "origin: keeps messages that a copy should have taken";
-            workload.Ledger.Report(
-                circumstance is null ? Symptom : $"{Symptom}, {circumstance}", $"{this} has {left.Count}: {consumers}", left.FirstOrDefault());
+            workload.Ledger.Report("origin: keeps messages that a copy should have taken", $"{this} has {left.Count}: {consumers}", left.FirstOrDefault());
         }
     }
 

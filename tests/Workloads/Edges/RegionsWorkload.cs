@@ -24,8 +24,6 @@ public sealed class RegionsWorkload(World world) : Workload(world)
     private RelayedStream? _copy;
     private (string Stage, Site Site, double Delay, TimeSpan Outage)? _ambush;
     private TimeSpan? _firstMoveAt;
-    private bool _hasJoinedCopy;
-    private bool _hasLeftCopyAgain;
 
     public override bool Fits => World.Regions.Count > 1;
 
@@ -58,7 +56,7 @@ public sealed class RegionsWorkload(World world) : Workload(world)
             await CreateCopyAsync(Random.Pick(World.Regions), isMirror: Random.Chance(0.6));
         }
 
-        World.Regions.ForEach(region => region.Servers.ForEach(server => server.Logged += line => ReadLog(region, line)));
+        World.Regions.ForEach(region => region.Servers.ForEach(server => server.Logged += ReadLog));
         Detach(ReadAsync(ConnectJetStream(Random.Pick(World.Regions), _account.Owner, "courier")));
     }
 
@@ -114,7 +112,6 @@ public sealed class RegionsWorkload(World world) : Workload(world)
     private Task<ApiAnswer> CreateCopyAsync(Site site, bool isMirror)
     {
         var copied = Ledger.Open(isMirror ? "mirror in a region" : "source in a region", Copy, _account, Promise.OnceInOrder);
-        copied.Circumstance = _ => _hasLeftCopyAgain ? "after its origin has moved into its region and out again" : null;
         _copy = new RelayedStream(this, site, _account, Copy, copied);
         var config = new JsonObject { ["name"] = Copy, ["num_replicas"] = site.Replicas, ["placement"] = site.Placement };
         var origin = new JsonObject { ["name"] = Stream };
@@ -196,7 +193,7 @@ public sealed class RegionsWorkload(World world) : Workload(world)
         }
     }
 
-    private void ReadLog(Site region, string line)
+    private void ReadLog(string line)
     {
         if (!line.Contains($"{Stream} ", StringComparison.Ordinal))
         {
@@ -204,12 +201,6 @@ public sealed class RegionsWorkload(World world) : Workload(world)
         }
 
         Ledger.Count("moves: finished", line.Contains("has moved to", StringComparison.Ordinal) ? 1 : 0);
-        if (line.Contains("begins to move here", StringComparison.Ordinal))
-        {
-            _hasJoinedCopy |= region == _copy?.Site;
-            _hasLeftCopyAgain |= _hasJoinedCopy && region != _copy?.Site;
-        }
-
         if (_ambush is { } ambush && line.Contains(ambush.Stage, StringComparison.Ordinal))
         {
             _ambush = null;

@@ -15,7 +15,6 @@ public sealed class ShopsWorkload(World world) : Workload(world)
     private Origin _prices = null!;
     private RelayedStream _centre = null!;
     private bool _isFiltered;
-    private bool _isEdited;
     private bool _isInDoubt;
 
     public override bool Fits => World.Leaves.Count > 0;
@@ -29,7 +28,6 @@ public sealed class ShopsWorkload(World world) : Workload(world)
         var (account, centre, areAlike) = (Random.Pick(World.Accounts), Random.Pick(World.Regions), Random.Chance(0.75));
         _isFiltered = Random.Chance(0.3);
         _centre = Open("source over a leaf", centre, account, AllSales);
-        _centre.Destination.Circumstance = message => CircumstanceOf(_shops.Single(shop => shop.Has(message)));
         _shops.AddRange(World.Leaves.Select(leaf => new Origin(
             this, leaf, account, areAlike ? "SALES" : $"SALES_{leaf}", $"sales.{leaf}", Random.Pick("limits", "interest", "workqueue", "workqueue"))));
         _shops.ForEach(shop => shop.Copies.Add(_centre));
@@ -54,12 +52,11 @@ public sealed class ShopsWorkload(World world) : Workload(world)
         {
             Tell("sources all shops");
             _sourced.AddRange([.. _shops.Except(_sourced)]);
-            _isEdited = true;
             await _centre.Owner.RequireAsync($"STREAM.UPDATE.{AllSales}", DescribeCentre());
         }
 
         await Task.WhenAll(Origins.Select(static origin => origin.RequireWriteAsync()));
-        await Task.WhenAll([.. _copies.Select(static copy => copy.AwaitOwedAsync()), .. Origins.Select(origin => origin.SettleAsync(CircumstanceOf(origin)))]);
+        await Task.WhenAll([.. _copies.Select(static copy => copy.AwaitOwedAsync()), .. Origins.Select(static origin => origin.SettleAsync())]);
         foreach (var copy in _copies)
         {
             await copy.ReadOnAsync();
@@ -80,10 +77,6 @@ public sealed class ShopsWorkload(World world) : Workload(world)
         _copies.Add(new RelayedStream(this, site, account, name, Ledger.Open(kind, $"{name} of {site}", account, Promise.OnceInOrder)));
         return _copies[^1];
     }
-
-    private string? CircumstanceOf(Origin origin) => _isEdited && !origin.Keeps && _shops.Exists(other => other != origin && other.Name == origin.Name)
-        ? "when acks remove them and a source of the same name was added or removed"
-        : null;
 
     private async Task EditAsync()
     {
@@ -106,9 +99,7 @@ public sealed class ShopsWorkload(World world) : Workload(world)
                 shop.Messages.ToList().ForEach(message => _centre.Destination.Excuse(message, "its stream of interest loses its consumer"));
             }
 
-            _isEdited = true;
             _isInDoubt |= !(await _centre.Owner.CallAsync($"STREAM.UPDATE.{AllSales}", DescribeCentre())).IsSuccess;
-            shop.BeforeRemoval = _sourced.Contains(shop) ? shop.BeforeRemoval : [.. shop.Messages];
             Ledger.Count("shops: changes of sources");
         }
     }

@@ -45,6 +45,8 @@ internal sealed class Truck
         AddAtTimes(0.8, "max_bytes", Random.Pick(_hasCamera ? 3_000_000 : 5_000, 30_000_000, 30_000_000));
         AddAtTimes(0.2, "replicas", _replicas);
         AddAtTimes(0.2, "name", "trips");
+        AddAtTimes(0.2, "domain", site.Hubs[0].Domain!);
+        AddAtTimes(0.2, "stream", ForwardWorkload.Stream);
         _outbox = _forward["name"] is { } name ? $"$FORWARD_{name}" : "$FORWARD";
         _waiting = Ledger.Open("outbox", $"{_outbox} of {site}", account, Promise.AtLeastOnce);
         site.RemoteOf(account)["forward"] = _forward;
@@ -69,8 +71,6 @@ internal sealed class Truck
     private Random Random => _workload.Random;
 
     private string PhotoSubject => _subjects[1];
-
-    public bool HasUsedId(Message message) => _withUsedIds.Contains(message);
 
     /// <summary>Order is promised with one message in flight, and only while no message can go to the hub directly.</summary>
     public string OrderKeyOf(Message message) => (int?)_forward["max_in_flight"] == 1 && !_isEdited ? message.Publisher : message.Name;
@@ -97,14 +97,10 @@ internal sealed class Truck
             .Replace("*", $"{Random.Next(3)}", StringComparison.Ordinal).Replace(">", "engine.oil", StringComparison.Ordinal);
     }
 
-    /// <summary>Waits until the outbox is empty. If it stands, says why, and helps it on where an operator could.</summary>
+    /// <summary>Waits until the outbox is empty. If it stands, says why.</summary>
     public async Task SettleAsync()
     {
-        for (var isHelped = true; isHelped && !await EmptiesAsync();)
-        {
-            isHelped = await HelpOnAsync();
-        }
-
+        await EmptiesAsync();
         if (await ReadWaitingAsync() is [var oldest, ..] left)
         {
             Ledger.Report("outbox: stands for good", $"{Site} has {left.Count} messages: {_lastProblem}", oldest);
@@ -122,27 +118,8 @@ internal sealed class Truck
     }
 
     public Task CheckRestoredAsync(RestoredBackup backup) => backup.Original == Site
-        ? _hub.CheckRestoredAsync(backup, _outbox, _waiting.InBackup(backup), message => _hub.HasComeAfter(message, backup.EndedAt) && !HasUsedId(message))
+        ? _hub.CheckRestoredAsync(backup, _outbox, _waiting.InBackup(backup), message => _hub.HasComeAfter(message, backup.EndedAt))
         : Task.CompletedTask;
-
-    /// <summary>Reports a cause that an operator can see in the first message, and removes it; false if there is none.</summary>
-    private async Task<bool> HelpOnAsync()
-    {
-        if (await _owner.ReadAsync(_outbox) is not [var first, ..])
-        {
-            return false;
-        }
-
-        var (details, message) = ($"{Site}: {_lastProblem}", Ledger.Find(first.Payload));
-        if (!_subjects.Except(_forwarded).Any(subject => SubjectFilter.Covers(subject, first.Subject)))
-        {
-            return false;
-        }
-
-        Ledger.Report("outbox: stands for good, at a message whose subject a reload has taken out of forward", details, message);
-        SetSubjects(_subjects);
-        return true;
-    }
 
     private Task<bool> EmptiesAsync() =>
         World.EventuallyAsync(async () => (long?)(await _owner.CallAsync($"STREAM.INFO.{_outbox}"))["state"]?["messages"] == 0);
@@ -201,7 +178,7 @@ internal sealed class Truck
             _waiting.Expect(message);
             message.Acknowledge($"{answer} at {device.Server}");
             Ledger.Count(message.Payload.Length > 100_000 ? "forwarding: large messages" : "forwarding: small messages");
-            Ledger.Count("forwarding: ids used again", HasUsedId(message) ? 1 : 0);
+            Ledger.Count("forwarding: ids used again", _withUsedIds.Contains(message) ? 1 : 0);
             return !isInDoubt;
         }
 
@@ -269,18 +246,9 @@ internal sealed class Truck
     private void ReadLog(string line)
     {
         _lastProblem = line.Contains("stands, retrying", StringComparison.Ordinal) ? line : _lastProblem;
-        if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures % MostClosures == 0)
+        if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures == MostClosures)
         {
             Ledger.Report("outbox: closes the leaf's connection again and again for max_payload, after a large message within it", $"{Site}: {line}");
-            CoverPhoto();
         }
-    }
-
-    /// <summary>Puts a small message behind the last photo at the hub. Or the closed connections would starve all other workloads of the account.</summary>
-    private void CoverPhoto()
-    {
-        var message = Ledger.Issue(_hub.Owner.Name, _account, PhotoSubject);
-        _hub.Destination.Allow(message);
-        _hub.Owner.Nats.Publish(PhotoSubject, message.Payload, [(NameHeader, message.Name)]);
     }
 }

@@ -15,6 +15,12 @@ internal sealed class Layout(World world, Random random)
 
     public void Draw()
     {
+        if (world.Options.Trucks > 0)
+        {
+            DrawFleet();
+            return;
+        }
+
         world.Accounts.AddRange(random.Chance(0.55) ? [new Account("A"), new Account("B")] : [new Account(Account.GlobalName)]);
         world.Accounts.ForEach(static account => account.Settings["jetstream"] = "enabled");
         var (hasRegions, leaves) = (random.Chance(0.25), random.Chance(0.4) ? random.Pick(1, 2, 2) : 0);
@@ -89,6 +95,18 @@ internal sealed class Layout(World world, Random random)
         _processes++;
         SetDelays(server);
         return server;
+    }
+
+    private void DrawFleet()
+    {
+        world.Accounts.Add(new Account(Account.GlobalName));
+        Add("east", SiteRole.Region, servers: 1);
+        for (var number = 1; number <= world.Options.Trucks; number++)
+        {
+            JoinLeaf(Add($"truck{number}", SiteRole.Leaf, servers: 1));
+        }
+
+        SetApart();
     }
 
     /// <summary>Makes the lines between sites long. In a ring of leaves and regions they always are, so that a message that circles costs little.</summary>

@@ -1,7 +1,9 @@
+using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
 using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.Peers.Leaves;
@@ -10,11 +12,15 @@ namespace Bayou.Gateway.Peers.Leaves;
 public sealed class HubConnections
 {
     private readonly LeafRegistry _registry;
+    private long _asideCount;
 
     internal HubConnections(LeafRegistry registry) => _registry = registry;
 
     /// <summary>Completes when a remote has connected or lost its connection, when turns may have changed, and after a reload.</summary>
     public Task Changed => _registry.HubsChanged;
+
+    /// <summary>Messages of outboxes that this server has set aside.</summary>
+    public long AsideCount => Volatile.Read(ref _asideCount);
 
     /// <summary>Names the job that forwards the outbox of a remote that has <c>forward</c>.</summary>
     public static JobKey JobOf(LeafRemote remote) => new(JobKind.Outbox, new ChannelKey(remote.Account, remote.Forward!.Stream).ToString());
@@ -25,16 +31,21 @@ public sealed class HubConnections
 
     /// <summary>Finds the connection of a remote; null if there is none, or if it is the turn of another server of the cluster.</summary>
     public HubConnection? Find(LeafRemote remote) =>
-        Array.Find(_registry.Open, leaf => ReferenceEquals(leaf.Remote, remote) && !leaf.IsClosed) is { IsServed: true } hub ? new HubConnection(hub) : null;
+        Array.Find(_registry.Open, leaf => ReferenceEquals(leaf.Remote, remote) && !leaf.IsClosed) is { IsServed: true } hub
+            ? new HubConnection(hub, this)
+            : null;
+
+    internal void CountAside(int count) => Interlocked.Add(ref _asideCount, count);
 }
 
 /// <summary>One connection to a hub, over which stored messages are forwarded. One caller at a time.</summary>
 public sealed class HubConnection
 {
     private readonly LeafConnection _hub;
+    private readonly HubConnections _owner;
     private readonly MessageDispatcher _dispatcher;
 
-    internal HubConnection(LeafConnection hub) => (_hub, _dispatcher) = (hub, hub.Router.CreateDispatcher());
+    internal HubConnection(LeafConnection hub, HubConnections owner) => (_hub, _owner, _dispatcher) = (hub, owner, hub.Router.CreateDispatcher());
 
     /// <summary>Whether the connection is open, and this server is still the one of its cluster that forwards.</summary>
     public bool IsOurs => _hub is { IsClosed: false, IsServed: true };
@@ -42,19 +53,47 @@ public sealed class HubConnection
     /// <summary>The hub's JetStream domain; empty for none.</summary>
     public string Domain => _hub.Terms.Domain;
 
-    /// <summary>Counts messages that the hub has stored.</summary>
-    public void Count(int count) => _hub.ForwardedCount += count;
+    public bool HasJetStream => _hub.Terms.HasJetStream;
+
+    /// <summary>Counts messages that the hub has stored, and those that were set aside.</summary>
+    public void Count(int storedCount, int asideCount)
+    {
+        _hub.ForwardedCount += storedCount;
+        _owner.CountAside(asideCount);
+    }
+
+    /// <summary>Whether the hub has announced interest in any subject of these patterns.</summary>
+    public bool WantsAny(IReadOnlyList<string> patterns) => _hub.Subscriptions.Snapshot()
+        .Select(static interest => Encoding.UTF8.GetString(interest.Subject)).Any(wanted => patterns.Any(pattern => Wildcards.Overlap(pattern, wanted)));
 
     /// <summary>Completes when the hub has read all that was sent so far, or when the connection has ended.</summary>
     public Task SettleAsync() => _hub.SettleAsync();
 
     /// <summary>Queues a message for the hub alone, and returns why it cannot. Call <see cref="Flush"/> afterwards.</summary>
-    public string? Send(in PublishedMessage message) =>
-        !_hub.TakesHeaders ? "the hub takes no headers"
-        : message.Headers.Length + message.Payload.Length > _hub.MaxPayloadBytes ? "it is larger than the hub's max_payload"
-        : _hub.PendingBytes > _hub.MaxPendingBytes ? "the line is full"
-        : _dispatcher.TryForward(_hub, message) ? null
-        : "the hub has no stream for its subject, or does not permit it";
+    public HubObstacle Send(in PublishedMessage message) =>
+        !_hub.TakesHeaders ? HubObstacle.NoHeaders
+        : message.Headers.Length + message.Payload.Length > _hub.MaxPayloadBytes ? HubObstacle.TooLarge
+        : _hub.PendingBytes > _hub.MaxPendingBytes ? HubObstacle.Congested
+        : _dispatcher.TryForward(_hub, message) ? HubObstacle.None
+        : HubObstacle.Unwanted;
 
     public void Flush() => _dispatcher.Flush();
+}
+
+/// <summary>Why a message cannot be queued for a hub.</summary>
+public enum HubObstacle
+{
+    None,
+
+    /// <summary>The hub takes no headers.</summary>
+    NoHeaders,
+
+    /// <summary>The message exceeds the hub's <c>max_payload</c>.</summary>
+    TooLarge,
+
+    /// <summary>More than <c>max_pending</c> waits to be sent.</summary>
+    Congested,
+
+    /// <summary>The hub has no interest in the subject, or does not permit it.</summary>
+    Unwanted,
 }

@@ -80,7 +80,11 @@ internal sealed partial class LeafSession : IDisposable
         Math.Min(Leaf.Account.Limits.MaxSubscriptions ?? int.MaxValue, login.Limits?.MaxSubscriptions ?? int.MaxValue));
 
     /// <summary>The largest message that the other server may send.</summary>
-    public int MaxPayloadBytes => Math.Min(Leaf.Account.LimitPayload(Services.Options.MaxPayloadBytes), Leaf.Login?.Limits?.MaxPayloadBytes ?? int.MaxValue);
+    public int MaxPayloadBytes => Math.Max(
+        Math.Min(Leaf.Account.LimitPayload(Services.Options.MaxPayloadBytes), Leaf.Login?.Limits?.MaxPayloadBytes ?? int.MaxValue), LargestAnswerBytes);
+
+    /// <summary>An outbox may have to fetch a message of its hub, which grows by a third as JSON. Such an answer must not end the connection.</summary>
+    private int LargestAnswerBytes => Leaf.Remote?.Forward is null ? 0 : (Math.Min(Leaf.MaxPayloadBytes, 64 << 20) / 3 * 4) + (64 << 10);
 
     private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));
 

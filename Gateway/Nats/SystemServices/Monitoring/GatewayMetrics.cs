@@ -17,7 +17,7 @@ public sealed class GatewayMetrics
 
     internal GatewayMetrics(
         IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time,
-        LeafServer? leaves = null, SuperClusterMesh? clusters = null, StandingJobs? standing = null)
+        LeafServer? leaves = null, SuperClusterMesh? clusters = null, StandingJobs? standing = null, HubConnections? hubs = null)
     {
         var jobs = standing ?? new StandingJobs();
         var meter = meters.Create(MeterName);
@@ -46,6 +46,8 @@ public sealed class GatewayMetrics
             "Messages for a leaf or hub that found its line full, or were too large for it.");
         meter.CreateObservableCounter(
             "bayou.gateway.leaves.forwarded", () => leaves?.Registry.ForwardedCount ?? 0, "{message}", "Messages of outboxes that a hub has stored.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.leaves.skipped", () => hubs?.AsideCount ?? 0, "{message}", "Messages of outboxes that were set aside, since a hub refuses them.");
         meter.CreateObservableUpDownCounter(
             "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(leaf => HubConnections.FindProblem(leaf, jobs) is not null) ?? 0, "{remote}",
             "Remotes that are connected, but do not store the next message of their outbox.");

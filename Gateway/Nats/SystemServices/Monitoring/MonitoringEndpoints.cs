@@ -84,7 +84,8 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<TimeProvider>(),
             provider.GetService<LeafServer>(),
             provider.GetService<SuperClusterMesh>(),
-            provider.GetRequiredService<StandingJobs>()));
+            provider.GetRequiredService<StandingJobs>(),
+            provider.GetService<HubConnections>()));
         services.TryAddSingleton<StandingJobs>();
         services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();

@@ -25,7 +25,11 @@ internal static class LeafRemoteSchema
         Option.Integer<ForwardOptions>("max_bytes", (f, value) => f with { MaxBytes = value }).Within(1, long.MaxValue)
             .Means("Size of the messages that may wait. Further ones are refused.", "256MB"),
         Option.Int32<ForwardOptions>("max_in_flight", (f, value) => f with { MaxInFlight = value }).Within(1, ForwardOptions.MostInFlight)
-            .Means("Messages that are sent before the first of them is acknowledged.", "256"),
+            .Means("Messages that are sent before the first of them is acknowledged. With 1 they keep their order, and none is set aside.", "256"),
+        Option.String<ForwardOptions>("domain", (f, value) => f with { HubDomain = value.Length == 0 ? null : value })
+            .Means("JetStream domain whose streams may acknowledge them. Default: the hub's."),
+        Option.String<ForwardOptions>("stream", (f, value) => f with { HubStream = value.Length == 0 ? null : value })
+            .Means("The only stream of that domain that may acknowledge them. Default: any."),
         Option.Int32<ForwardOptions>("replicas", (f, value) => f with { Replicas = value }).Within(1, 5)
             .Means("Replicas of the stream in which they wait. Default: three, or as many servers as there are."),
         Option.String<ForwardOptions>("name", (f, value) => f with { Name = value })
@@ -135,6 +139,11 @@ internal static class LeafRemoteSchema
         if (forward.Name.Length > 64 || !forward.Name.All(static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_'))
         {
             reader.AddError(entry, "the name in forward can have up to 64 letters, digits, - and _");
+        }
+
+        if (new[] { forward.HubDomain, forward.HubStream }.Any(static name => name.AsSpan().ContainsAny(" \t\r\n*>")))
+        {
+            reader.AddError(entry, "the domain and the stream in forward cannot have blanks or wildcards");
         }
 
         return forward;

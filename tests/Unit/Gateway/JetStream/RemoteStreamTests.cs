@@ -82,17 +82,17 @@ public sealed class RemoteStreamTests
     }
 
     [Fact]
-    public void ForwardedMessage_KeepsItsOwnId_AndLosesItsExpectations()
+    public void ForwardedMessage_HasTheLeafsId_KeepsItsPublishers_AndLosesItsExpectations()
     {
         var headers = "NATS/1.0\r\nNats-Msg-Id: own\r\nBayou-Forwarded: abc.1.9\r\nNats-Expected-Last-Sequence: 4\r\n\r\n"u8.ToArray();
         Assert.Equal(
-            "NATS/1.0\r\nNats-Msg-Id: own\r\nBayou-Forwarded: abc.5.9\r\n\r\n",
+            "NATS/1.0\r\nBayou-Publisher-Msg-Id: own\r\nNats-Msg-Id: abc.5.9\r\n\r\n",
             Encoding.ASCII.GetString(ForwardedId.Add(Outbox, Message(5) with { Headers = headers })));
     }
 
     private static StoredMessage Message(ulong sequence) => new(sequence, 9, "sales", [], []);
 
-    /// <summary>Answers requests about one stream with one subject.</summary>
+    /// <summary>Answers requests about one stream with one subject, and permits no consumers.</summary>
     private sealed class Hub((ulong Sequence, byte[] Headers)[] messages) : IRemoteConnection, IAsyncDisposable
     {
         private Action<ReceivedMessage>? _handler;
@@ -101,12 +101,17 @@ public sealed class RemoteStreamTests
 
         public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler)
         {
-            _handler = handler;
+            _handler ??= handler;
             return Task.FromResult<IAsyncDisposable>(this);
         }
 
         public Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers)
         {
+            if (subject.StartsWith("API.CONSUMER.", StringComparison.Ordinal))
+            {
+                return Task.FromResult(false);
+            }
+
             RequestCount++;
             var found = JsonElement.Parse(payload).TryGetProperty("seq", out var from)
                 ? Array.Find(messages, message => message.Sequence >= from.GetUInt64())

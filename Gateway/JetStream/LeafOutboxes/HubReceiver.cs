@@ -1,0 +1,19 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>Names the streams whose acks count. A stream of another leaf may have the same subjects, and answers too.</summary>
+/// <param name="Domain">Their JetStream domain; empty for none, and null for any.</param>
+/// <param name="Stream">The name of the only one; null for any.</param>
+internal sealed record HubReceiver(string? Domain, string? Stream)
+{
+    /// <summary>A hub without JetStream only passes messages on, so its greeting does not say where they are stored.</summary>
+    public static HubReceiver Of(ForwardOptions options, HubConnection hub) =>
+        new(options.HubDomain ?? (hub.Domain.Length > 0 || hub.HasJetStream ? hub.Domain : null), options.HubStream);
+
+    /// <summary>Whether an answer may be the receiver's. A refusal names no domain.</summary>
+    public bool MayHaveSent(RemotePubAck ack) =>
+        (Stream is null || Stream == ack.Stream) && (Domain is null || ack.Error is not null || Domain == (ack.Domain ?? ""));
+}

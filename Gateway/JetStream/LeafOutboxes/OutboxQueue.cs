@@ -1,0 +1,101 @@
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>
+/// Chooses the messages of an outbox that are sent next. One that is set aside stays in the stream, and is offered again from time to time. The stream's log
+/// notes how far messages were set aside and which one is being offered, so that the next forwarder knows which ones the hub may have. One caller at a time.
+/// </summary>
+internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
+{
+    /// <summary>A refused offer is followed by a further pause of a second for this many bytes, since the connection may be paid by the byte.</summary>
+    private const double OfferedBytesPerSecond = 1000;
+
+    private static readonly TimeSpan OfferPause = TimeSpan.FromSeconds(30);
+
+    private OutboxMarks _marks;
+
+    /// <summary>The waiting messages follow this sequence.</summary>
+    private ulong _after;
+
+    /// <summary>The message that was last offered again. They take turns.</summary>
+    private ulong _lastOffered;
+    private (long Since, TimeSpan Length) _pause;
+
+    /// <summary>Whether the outbox may have messages that are set aside.</summary>
+    public bool HasAside { get; private set; }
+
+    /// <summary>Whether <see cref="ReadAsync"/> gives a message that was set aside. Nothing else is sent until the hub has stored or refused it.</summary>
+    public bool IsOffering => _marks.Offered > 0;
+
+    /// <summary>Reads the marks, which another server may have changed.</summary>
+    public async Task BeginAsync(CancellationToken end)
+    {
+        (_marks, var first) = await outbox.ReadMarksAsync(end);
+        (_after, HasAside) = (_marks.AsideTo, first <= _marks.AsideTo);
+    }
+
+    /// <summary>Begins to offer the next message that is set aside, if that is due. Call it only when the fate of all that was sent is known.</summary>
+    public async Task<bool> TryOfferAsync(CancellationToken end)
+    {
+        if (!HasAside || IsOffering || time.GetElapsedTime(_pause.Since) < _pause.Length)
+        {
+            return false;
+        }
+
+        var next = await FindAsideAsync(_lastOffered, end) ?? await FindAsideAsync(after: 0, end);
+        HasAside = next is not null;
+        await MarkAsync(_marks with { Offered = next?.Sequence ?? 0 }, end);
+        return HasAside;
+    }
+
+    /// <summary>Reads the next messages; empty after some seconds without one.</summary>
+    public async Task<StoredMessage[]> ReadAsync(CancellationToken end)
+    {
+        if (IsOffering && await FindAsideAsync(_marks.Offered - 1, end) is { } offered && offered.Sequence == _marks.Offered)
+        {
+            return [offered];
+        }
+
+        await MarkAsync(_marks with { Offered = 0 }, end);
+        var (messages, last) = await outbox.ReadAsync(_after, end);
+        _after = messages is [var first, ..] ? first.Sequence - 1 : last;
+        return messages;
+    }
+
+    /// <summary>Finishes the first messages of the last read: removes those that the hub has stored, and leaves the others behind.</summary>
+    public async Task FinishAsync(StoredMessage[] messages, IReadOnlyDictionary<ulong, string> aside, CancellationToken end)
+    {
+        // Up to the first message that is set aside, one purge does for all.
+        var sequences = Array.ConvertAll(messages, static message => message.Sequence);
+        var purgedCount = HasAside || IsOffering ? 0 : sequences.TakeWhile(sequence => !aside.ContainsKey(sequence)).Count();
+        if (purgedCount > 0)
+        {
+            await outbox.PurgeAsync(sequences[purgedCount - 1], end);
+        }
+
+        await Task.WhenAll(sequences.Skip(purgedCount).Where(sequence => !aside.ContainsKey(sequence)).Select(sequence => outbox.RemoveAsync(sequence, end)));
+        if (aside.Count > 0 && (IsOffering || !HasAside))
+        {
+            var refused = messages.First(message => aside.ContainsKey(message.Sequence));
+            _pause = (time.GetTimestamp(), OfferPause + TimeSpan.FromSeconds(refused.Payload.Length / OfferedBytesPerSecond));
+        }
+
+        HasAside |= aside.Count > 0;
+        _lastOffered = IsOffering ? _marks.Offered : _lastOffered;
+        await MarkAsync(new OutboxMarks(aside.Keys.Append(_marks.AsideTo).Max(), Offered: 0), end);
+        _after = Math.Max(_after, sequences[^1]);
+    }
+
+    private async Task<StoredMessage?> FindAsideAsync(ulong after, CancellationToken end) =>
+        after < _marks.AsideTo && await outbox.ReadAsync(after, end) is ([var first, ..], _) && first.Sequence <= _marks.AsideTo ? first : null;
+
+    private async Task MarkAsync(OutboxMarks marks, CancellationToken end)
+    {
+        if (marks != _marks)
+        {
+            await outbox.WriteMarksAsync(marks, end);
+            _marks = marks;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Jobs;
+using Bayou.Grains.Streams;
+using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.MirrorsAndSources;
+
+/// <summary>
+/// Notes in a stream's log which consumers it has at external origins, and deletes those that its settings no longer name. Left there, they would keep messages
+/// for ever, or block their successors. An origin may be gone for good, so this job does not count as standing while it waits for one.
+/// </summary>
+/// <param name="channel">The copying stream's replica.</param>
+/// <param name="stream">Its settings.</param>
+/// <param name="elsewhereCount">The number of its origins that are in other clusters, each of which needs a consumer.</param>
+/// <param name="services">The services of the feeds.</param>
+internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamSettings stream, int elsewhereCount, FeedServices services)
+    : ChannelJob(channel, new(JobKind.Source, stream.Name, Place: -1), (stream.Version, elsewhereCount), peer: null)
+{
+    /// <summary>A successor that does not exist after this time, although its origin answers, is being refused.</summary>
+    private static readonly TimeSpan SuccessorTime = TimeSpan.FromSeconds(10);
+
+    private readonly Backoff _pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
+
+    /// <summary>Since when each consumer has waited for its successors.</summary>
+    private Dictionary<OriginConsumer, long> _waiting = [];
+
+    public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+    {
+        var named = services.Remote.NameConsumers(stream);
+
+        // The empty query waits until the entries of earlier leaders are applied.
+        await Channel.QueryStreamAsync(static _ => true);
+        var known = await Channel.QueryAsync(machine => ConsumerMarks.Read(machine.Sources, named.Owner));
+
+        // Earlier versions and nats-server keep no marks, and may have left a consumer under its other name.
+        OriginConsumer[] added = [.. named.Used.Where(one => !known.GetValueOrDefault(one)).Union(named.Former.Where(one => !known.ContainsKey(one)))];
+        await MarkAsync(named.Owner, added, mayExist: true);
+        var stale = known.Where(static one => one.Value).Select(static one => one.Key).Union(added).Except(named.Used).Except(named.Idle).ToList();
+        var outcomes = stale.Zip(await Task.WhenAll(stale.Select(one => TryRemoveAsync(one, named, end)))).ToLookup(one => one.Second, one => one.First);
+        await MarkAsync(named.Owner, [.. outcomes[true]], mayExist: false);
+        _waiting = outcomes[false].ToDictionary(static one => one, one => _waiting.GetValueOrDefault(one, services.Time.GetTimestamp()));
+        return outcomes[true].Count() == stale.Count;
+    }
+
+    public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(_pauses.Next(), time, end);
+
+    public override void LogStanding(string reason) => LogTrouble(services.Logger, stream.Name, reason);
+
+    /// <summary>False while the consumer waits for its successors, and null if its origin cannot be asked.</summary>
+    private async Task<bool?> TryRemoveAsync(OriginConsumer consumer, OriginConsumers named, CancellationToken end)
+    {
+        string[] successors = [.. named.Used.Where(one => one.Api == consumer.Api && one.Origin == consumer.Origin).Select(static one => one.Name)];
+        var isOverdue = _waiting.TryGetValue(consumer, out var since) && services.Time.GetElapsedTime(since) >= SuccessorTime;
+        try
+        {
+            return await services.Remote.TryRemoveConsumerAsync(stream, consumer, successors, isOverdue, end);
+        }
+        catch (IOException exception)
+        {
+            LogKept(services.Logger, stream.Name, consumer.Name, consumer.Origin, exception.Message);
+            return null;
+        }
+    }
+
+    private async Task MarkAsync(string owner, OriginConsumer[] consumers, bool mayExist)
+    {
+        if (consumers.Length > 0)
+        {
+            await Channel.LogSourcesAsync(tail => tail.Sources.Restore(Array.ConvertAll(consumers, one => ConsumerMarks.Write(owner, one, mayExist))));
+        }
+    }
+
+    [LoggerMessage(2041, LogLevel.Warning, "Stream {Stream} cannot note its consumers at other streams, retrying: {Trouble}")]
+    private static partial void LogTrouble(ILogger logger, string stream, string trouble);
+
+    [LoggerMessage(2042, LogLevel.Debug, "Stream {Stream} cannot delete its former consumer {Consumer} of {Origin} yet: {Trouble}")]
+    private static partial void LogKept(ILogger logger, string stream, string consumer, string origin, string trouble);
+}
