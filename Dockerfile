@@ -49,9 +49,10 @@ USER $APP_UID
 # The image has no Kerberos, and the driver of PostgreSQL would complain of that.
 ENV PGGSSENCMODE=disable
 EXPOSE 4222 8222
-# The image has no HTTP client; bash can open a socket itself.
+# The image has no HTTP client; bash can open a socket itself. It asks as Kubernetes does, so that a member of a cluster of NATS Streaming passes
+# while it waits for its peers: an orchestrator may start those only once this one is healthy.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=15s --retries=3 \
-  CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8222 && printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3 && head -n 1 <&3 | grep -q ' 200 '"]
+  CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8222 && printf 'GET /healthz HTTP/1.0\\r\\nUser-Agent: kube-probe/image\\r\\n\\r\\n' >&3 && head -n 1 <&3 | grep -q ' 200 '"]
 ENTRYPOINT ["/app/bayou"]
 # As the image of nats-streaming-server: arguments of `docker run` take the place of this.
 CMD ["-m", "8222"]

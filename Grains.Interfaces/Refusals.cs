@@ -10,6 +10,7 @@ public static class Refusals
 {
     public const string LeadershipLost = "leadership lost while committing log";
     public const string AccountFull = "resource limits exceeded for account";
+    public const string ServerFull = "insufficient resources";
     public const string DiskNearlyFull = "no space left for messages on the server's disk";
     public const string ChannelEnded = "stan: channel is being deleted";
     public const string Mirror = "channel is a copy of another server's and takes no messages before the mirror is finished";

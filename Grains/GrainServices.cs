@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Bayou.Grains.Administration;
 using Bayou.Grains.Backups;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Encryption;
@@ -74,6 +75,7 @@ public static class GrainServices
             provider.GetService<PayloadCipher>())
         {
             Quotas = provider.GetRequiredService<QuotaTrackers>(),
+            ByteLimit = provider.GetService<StreamByteLimit>() ?? (static _ => null),
             Jobs = provider.GetRequiredService<StandingJobs>(),
         });
         return services.AddSingleton<IChannelPorts>(provider => provider.GetRequiredService<ReplicaHost>());

@@ -75,4 +75,7 @@ public enum ReplicaUnavailability
 
     /// <summary>Faults have stopped too many replicas for a leader, or the proposal itself has stopped one. It is not to be sent again.</summary>
     Stopped,
+
+    /// <summary>The streams on the leader's server have as many bytes as its configuration allows.</summary>
+    ServerFull,
 }

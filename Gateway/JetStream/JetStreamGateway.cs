@@ -45,7 +45,7 @@ public sealed class JetStreamGateway : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private long _roomBytes;
 
-    /// <summary>Whether the server's cluster is formed by routes, so that the server is unhealthy without the cluster.</summary>
+    /// <summary>Whether the server's cluster is formed by routes, as one of nats-servers is.</summary>
     private bool _needsCluster;
     private Task _following = Task.CompletedTask;
 
@@ -101,7 +101,7 @@ public sealed class JetStreamGateway : IDisposable
                 api.Advisories,
                 streaming.SenderSubjects.Count > 0 ? service.Senders : null)
             {
-                HasQuota = () => api.Streams.Account.HasByteLimit,
+                HasQuota = () => api.Streams.Account.HasByteLimit || settings.Options.JetStream is { MaxFileBytes: > 0 } or { MaxMemoryBytes: > 0 },
                 Handover = SuperCluster is not { } cluster ? null
                     : (held, (home, in message) => cluster.Publishes.TrySend(home, api.Router, stream.Name, message)),
             };

@@ -61,6 +61,11 @@ public sealed partial class ClusterAdministration(
 
     public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, summary, silo) =>
     {
+        if (RemovalCheck.IsFinal(silo, known, summary))
+        {
+            return Change.Refuse($"{node} was removed, and has given up its copies. When it has stopped, start it with an empty data directory.");
+        }
+
         var command = host.Metadata.WithZones(new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } });
         var entry = known.Metadata.Silos.All[silo];
         var isNews = entry.IsDrained || entry.IsLeaving

@@ -59,6 +59,21 @@ internal static class RemovalCheck
         return fewer == 0 ? [] : [$"Groups that will have one replica less, since no server is left that could take it: {fewer}."];
     }
 
+    /// <summary>
+    /// Whether a silo's removal has gone too far to be taken back. The silo stops once it holds nothing. And a group that was told to do without its vote, and
+    /// has no majority without it, goes on only when the silo is gone: the silo would come back to it as a new replica, which cannot vote.
+    /// </summary>
+    public static bool IsFinal(SiloNumber silo, ClusterView known, ClusterSummary summary)
+    {
+        var name = known.NameOf(silo);
+        return known.Metadata.Silos.All[silo].IsLeaving && (known.Metadata.Vacated.Contains(silo) || summary.Groups.Any(WaitsForItsEnd));
+
+        bool WaitsForItsEnd(GroupSummary group) =>
+            group.Channel is { } channel && known.Metadata.Channels[channel].On(silo) is null
+            && group.Replicas.Any(replica => replica.Voter && replica.NodeId == name)
+            && (!group.Quorum || group.Replicas.Count(static replica => replica.Voter) <= 2);
+    }
+
     /// <summary>Finds the effect of a lost silo's removal on the channels that cannot replace its replicas by themselves.</summary>
     public static Losses LossesOf(SiloNumber silo, MetadataStateMachine after, ClusterView known, ClusterSummary summary)
     {

@@ -67,6 +67,11 @@ internal sealed class ChannelCopying(ChannelReplica channel, IChannelLog log, Re
             return new ReplicaUnavailableException("The disk is nearly full.") { Reason = ReplicaUnavailability.DiskNearlyFull };
         }
 
+        if (isBatch && !channel.Room.Fits(0))
+        {
+            return new ReplicaUnavailableException("The server has stored as much as it may.") { Reason = ReplicaUnavailability.ServerFull };
+        }
+
         if (isBatch && channel.Quota?.TryTake(1) == false)
         {
             return new ReplicaUnavailableException("The account has stored as much as it may.") { Reason = ReplicaUnavailability.AccountFull };

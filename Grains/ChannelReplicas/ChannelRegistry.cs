@@ -40,6 +40,9 @@ internal sealed class ChannelRegistry(
     /// <inheritdoc cref="ReplicaEnvironment.IsolatesFaults"/>
     public bool IsolatesFaults { get; init; }
 
+    /// <inheritdoc cref="ServerRoom"/>
+    public ServerRoom Room { get; } = new();
+
     /// <summary>Messages that subscriptions gave up.</summary>
     public GivenUpCount GivenUp { get; } = new();
 
@@ -321,6 +324,7 @@ internal sealed class ChannelRegistry(
         {
             _byName.TryRemove(KeyValuePair.Create(name, existing));
             worker.Remove(existing.Replica);
+            existing.Room.Release();
             return existing.Replica;
         }
 
@@ -350,6 +354,7 @@ internal sealed class ChannelRegistry(
         {
             Policy = StreamChannels.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
             Forwarder = Forwarder,
+            Room = new(Room),
             GivenUp = GivenUp,
             Encryption = Encryption,
             Events = Events,

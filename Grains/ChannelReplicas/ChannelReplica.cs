@@ -152,6 +152,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     /// <summary>The storage room of the channel's account, while this replica leads.</summary>
     internal QuotaTracker? Quota { get; private set; }
 
+    /// <summary>The bytes that this replica takes of the server's limit.</summary>
+    internal ServerRoom.Share Room { get; init; } = new(new ServerRoom());
+
     /// <summary>Counts the messages that the channel's subscriptions give up.</summary>
     internal GivenUpCount GivenUp { get; init; } = new();
 
@@ -164,6 +167,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     internal Action<ChannelReplica> Led { get; set; } = static _ => { };
 
     private ChannelCompaction Compaction { get; }
+
+    /// <summary>A leader counts what it has proposed too, or a burst could pass the server's limit.</summary>
+    private ulong TakenBytes => _tail?.Bytes ?? _machine.Bytes;
 
     /// <summary>On the channel's worker: applies the stream's settings from the metadata.</summary>
     internal void Follow(StreamSettings stream)
@@ -178,6 +184,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         var (isNew, hasArrived) = (_stream is null, _stream is { Phase: StreamPhase.Arriving } && stream.Phase != StreamPhase.Arriving);
         _stream = stream;
         _asksForSpeed = stream.AsksForSpeed();
+        Room.Follow(stream, TakenBytes);
         if (isNew)
         {
             _log.Files?.KeepIndexes(segment => TailReader.Index(stream, segment));
@@ -233,6 +240,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         {
             commands.Add(trim);
         }
+
+        Room.Set(TakenBytes);
     }
 
     /// <summary>The same with the current time.</summary>
@@ -285,6 +294,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     void IReplicatedStateMachine.OnApplied()
     {
         Committed.Update(_machine);
+        Room.Set(TakenBytes);
         _matches?.Tell();
 
         // Only now that readers see the messages, since a subscriber may ask for the one that it is told of.
@@ -310,6 +320,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         TailReader.Keep(_tail);
         _tail?.End();
         _tail = null;
+        Room.Set(TakenBytes);
         _matches?.End();
         Waiting.AbandonAll();
         Publishes.AbandonOrders();

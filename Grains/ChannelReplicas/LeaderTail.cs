@@ -57,6 +57,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Messages that the channel will have once everything proposed is applied.</summary>
     private ulong Count => _nextSequence - _firstSequence - _lost.Count - _removed.Count;
 
+    /// <summary>Bytes that the channel will have once everything proposed is applied.</summary>
+    public ulong Bytes => _bytes;
+
     /// <summary>Sequence of the next message.</summary>
     public ulong NextSequence => _nextSequence;
 

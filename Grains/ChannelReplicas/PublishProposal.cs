@@ -82,7 +82,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     {
         ReplicaUnavailability.NoQuorum => PublishRetry.NoQuorum,
         ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.Mirror
-            or ReplicaUnavailability.NoDelays or ReplicaUnavailability.Stopped => PublishRetry.No,
+            or ReplicaUnavailability.NoDelays or ReplicaUnavailability.Stopped or ReplicaUnavailability.ServerFull => PublishRetry.No,
         _ => PublishRetry.Elsewhere,
     };
 
@@ -102,6 +102,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         ReplicaUnavailability.Ended => Refusals.ChannelEnded,
         ReplicaUnavailability.Mirror => channel.Stream?.Phase == StreamPhase.Restoring ? Refusals.Restoring : Refusals.Mirror,
         ReplicaUnavailability.AccountFull => Refusals.AccountFull,
+        ReplicaUnavailability.ServerFull => Refusals.ServerFull,
         ReplicaUnavailability.NoDelays => Refusals.NoDelays,
         ReplicaUnavailability.Stopped => Refusals.Stopped,
         _ => Refusals.LeadershipLost,

@@ -67,7 +67,7 @@ internal sealed class TimerTurns(ChannelReplica channel, ReplicaServices service
     private int PrepareTurn(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         var now = channel.NowNanoseconds;
-        var hasRoom = !channel.Tail!.IsMirror && !services.Store.IsNearlyFull && channel.Quota?.TryTake(1) != false;
+        var hasRoom = !channel.Tail!.IsMirror && !services.Store.IsNearlyFull && channel.Room.Fits(0) && channel.Quota?.TryTake(1) != false;
         if (channel.Tail.Stream?.Timers is { } timers && !channel.Hold.IsResting && timers.NextDue <= now
             && timers.Run(now, hasRoom) is { IsEmpty: false } batch)
         {

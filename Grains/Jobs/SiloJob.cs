@@ -17,8 +17,10 @@ internal abstract class SiloJob(JobKey key, object version, string? peer) : Job(
         _ => base.Judge(exception),
     };
 
-    protected static bool IsLackOfRoom(Exception exception) =>
-        exception is ReplicaUnavailableException { Reason: ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull };
+    protected static bool IsLackOfRoom(Exception exception) => exception is ReplicaUnavailableException
+    {
+        Reason: ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.ServerFull,
+    };
 }
 
 /// <summary>

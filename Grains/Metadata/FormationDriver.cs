@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Links;
 using Bayou.Replication;
@@ -160,9 +161,10 @@ internal sealed class FormationDriver(
     private string? FindOutlook()
     {
         var known = services.Peers.Current;
+        var hearsAll = known.Silos.Keys.All(silo => silo == known.Own || services.Liveness.IsAlive(silo));
         var reason = _metadata is null ? formation.Outlook
             : services.SettingsKnown.Task.IsCompleted ? null
-            : !_metadata.Replica.ReachesMajority ? $"for a majority of its cluster: {owner.DescribeAbsent()}"
+            : !_metadata.Replica.ReachesMajority && !hearsAll ? $"for a majority of its cluster: {owner.DescribeAbsent()}"
             : !Gathered.IsCompleted ? $"for more servers to join the JetStream cluster: it has {CountJoined()}, and needs {cluster.Neighbours!().Needed}"
             : $"for the leader of its cluster to bring it up to date; {owner.DescribeAbsent()}";
         var failures = from peer in formation.Peers.Concat(known.Silos.Values.Select(static silo => silo.Name)).Distinct(StringComparer.Ordinal)
@@ -296,6 +298,11 @@ internal sealed class FormationDriver(
             return $"for the other server that is called {asker.Name} to stop";
         }
 
+        if (bearer != SiloNumber.None && FindObstacleToReplacing(bearer, asker.Name) is { } obstacle)
+        {
+            return obstacle;
+        }
+
         // A cluster of one first raises its format level and records its current name, while no other silo can be down and block that.
         var isOnly = cluster.Neighbours is not null && _metadata.Machine.Silos.Present.Count() == 1;
         if (!_isChanging && !(isOnly && level >= FormatLevels.Growth && _metadata.Renames(_metadata.Machine).Any()))
@@ -307,6 +314,33 @@ internal sealed class FormationDriver(
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Why an empty server may not take a member's place yet; null if it may. Its directory may be empty by mistake, so only an operator gives up what no other
+    /// server has. Streams with memory storage are not expected to outlive their server.
+    /// </summary>
+    private string? FindObstacleToReplacing(SiloNumber member, string name)
+    {
+        var machine = _metadata!.Machine;
+        if (machine.Silos.All[member].IsLeaving)
+        {
+            return $"for the removal of the former server {name} to end";
+        }
+
+        var onlyCopies = machine.Channels
+            .Where(channel => channel.Value.Replicas.Concat(channel.Value.Leaving).All(replica => new ReplicaId(replica).Silo == member))
+            .Where(static channel => channel.Value.Stream?.IsInMemory() != true)
+            .Select(static channel => new ChannelName(channel.Key).Described)
+            .ToList();
+        if (onlyCopies.Count == 0)
+        {
+            return null;
+        }
+
+        var lost = onlyCopies.Count == 1 ? onlyCopies[0] : $"{onlyCopies[0]} and of {onlyCopies.Count - 1} more";
+        return $"for an operator: this data directory is empty, and the one that {name} had before has the only copy of {lost}. Start the server with that "
+            + $"directory. If it is lost, give it up with \"bayou cluster remove {name}\" at another server";
     }
 
     private async Task ChangeAsync(Task change)

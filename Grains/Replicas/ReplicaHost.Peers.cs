@@ -83,6 +83,14 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         : AbsentPeers is not { Count: > 0 } absent ? "no server is down"
         : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
 
+    /// <summary>Counts the streams that have a replica here, and their messages.</summary>
+    public async Task<(int Streams, long Messages)> CountStreamsAsync()
+    {
+        var streams = _channels.All.Where(static channel => channel.Stream is not null);
+        var counts = await Task.WhenAll(streams.Select(static stream => stream.QueryStatsAsync(static state => state.MessageCount)));
+        return (counts.Length, counts.Sum());
+    }
+
     /// <summary>Describes the group of a channel, with the replicas that it is to have.</summary>
     internal Task<GroupStats> DescribeAsync(ChannelReplica channel) => channel.Replica.QueryAsync(() => Describe(channel));
 

@@ -174,6 +174,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>Tracks the storage that accounts have left; null if no account has limits.</summary>
     internal QuotaTrackers? Quotas { get; init; }
 
+    /// <inheritdoc cref="StreamByteLimit"/>
+    internal StreamByteLimit ByteLimit
+    {
+        get => _channels.Room.Limit;
+        init => _channels.Room.Limit = value;
+    }
+
     /// <summary>The jobs of this server that make no progress.</summary>
     internal StandingJobs Jobs { get; init; } = new();
 

@@ -93,6 +93,11 @@ internal static class CommonServices
     {
         services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
         services.AddMetrics().AddSingleton<StorageMetrics>().AddHealthPages();
+        if (options.Peers is not null && options.Role == ServerRole.Server)
+        {
+            services.AddMemberCheck();
+        }
+
         return services;
     }
 

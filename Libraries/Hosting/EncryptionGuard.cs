@@ -19,7 +19,7 @@ internal sealed partial class EncryptionGuard(
     private IEncryptionGrain Keys => grains.GetGrain<IEncryptionGrain>(0);
 
     /// <exception cref="IOException">The messages are encrypted, and not with the key of this server.</exception>
-    public async Task RequireKeyAsync()
+    public async Task RequireKeyAsync(CancellationToken cancellation)
     {
         // Released servers know the first question only, so the second is asked only where a key changes or has changed.
         if (!(cipher is not null && peers.AnyDiffers) && await Keys.AcceptsAsync(cipher?.Fingerprint ?? ReadOnlyMemory<byte>.Empty))
@@ -30,10 +30,10 @@ internal sealed partial class EncryptionGuard(
 
         var ring = cipher is null
             ? throw new IOException("The messages in this store are encrypted, and there is no encryption_key")
-            : await Keys.OfferAsync(MakeOffer(cipher));
+            : await OfferAsync(cipher, cancellation);
         if (ring.Verdict == KeyVerdict.Refused)
         {
-            throw new IOException(ring.Obstacle ?? "The messages in this store are encrypted with another key than the encryption_key that was given");
+            throw new IOException("The messages in this store are encrypted with another key than the encryption_key that was given");
         }
 
         if (ring.Verdict == KeyVerdict.Waiting)
@@ -48,6 +48,29 @@ internal sealed partial class EncryptionGuard(
     }
 
     public void Dispose() => _timer.Dispose();
+
+    /// <summary>
+    /// Offers the key until the cluster can judge it. That needs word from every server, and one that has just started may not have been heard yet.
+    /// </summary>
+    private async Task<KeyRing> OfferAsync(PayloadCipher own, CancellationToken cancellation)
+    {
+        string? logged = null;
+        while (true)
+        {
+            var ring = await Keys.OfferAsync(MakeOffer(own));
+            if (ring.Obstacle is not { } obstacle)
+            {
+                return ring;
+            }
+
+            if (obstacle != logged)
+            {
+                LogObstacle(logged = obstacle);
+            }
+
+            await Task.Delay(_timer.Period, time, cancellation);
+        }
+    }
 
     private KeyOffer MakeOffer(PayloadCipher own) => new(own.Fingerprint.ToArray(), own.PreviousFingerprint.ToArray(), own.WrapPrevious())
     {
@@ -78,6 +101,9 @@ internal sealed partial class EncryptionGuard(
 
     [LoggerMessage(5084, LogLevel.Warning, "Messages are stored {How} until every server has the encryption key of this one")]
     private partial void LogWaiting(string how);
+
+    [LoggerMessage(5097, LogLevel.Warning, "The start waits. {Obstacle}")]
+    private partial void LogObstacle(string obstacle);
 
     [LoggerMessage(5085, LogLevel.Information, "Every server has the encryption key: new messages are stored under it")]
     private partial void LogInForce();

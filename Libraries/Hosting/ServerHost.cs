@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.LiveMigration;
 using Bayou.Grains.MirrorsAndSources;
@@ -102,11 +103,15 @@ internal static class ServerHost
             provider => ClusterServices.SettingsOf(options, provider) with { ReadTags = () => provider.GetRequiredService<CurrentSettings>().Options.Tags },
             store,
             fail);
+        services.AddSingleton(static provider => LimitOf(provider.GetRequiredService<CurrentSettings>()));
         services.AddHostedService<ReplicaService>();
         return store.Files is { } files
             ? services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ScrubService>(provider, files, options.ScrubInterval))
             : services;
     }
+
+    private static StreamByteLimit LimitOf(CurrentSettings settings) =>
+        isInMemory => isInMemory ? settings.Options.JetStream.MaxMemoryBytes : settings.Options.JetStream.MaxFileBytes;
 
     /// <summary>Adds the services that deliver from channels, and those that copy into them (mirrors, sources, moves, live migration).</summary>
     private static IServiceCollection AddChannels(this IServiceCollection services, ServerOptions options, ISiloStore store)

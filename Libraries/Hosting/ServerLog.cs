@@ -20,6 +20,12 @@ internal static partial class ServerLog
     [LoggerMessage(5091, LogLevel.Information, "Using data directory: {Path}")]
     public static partial void DataDirectory(ILogger logger, string path);
 
+    [LoggerMessage(5095, LogLevel.Information, "JetStream is {State}. This server has {Streams} streams with {Messages} messages")]
+    public static partial void StreamsFound(ILogger logger, string state, int streams, long messages);
+
+    [LoggerMessage(5096, LogLevel.Debug, "The streams of this server were not counted: {Reason}")]
+    public static partial void StreamsNotCounted(ILogger logger, string reason);
+
     [LoggerMessage(5004, LogLevel.Information, "Listening for client connections on {Address}")]
     public static partial void ListeningForClients(ILogger logger, System.Net.IPEndPoint address);
 

@@ -8,6 +8,7 @@ using Bayou.Grains.Sessions;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
+using Bayou.Replication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -37,6 +38,7 @@ internal sealed class StreamingServer(
     private readonly ILogger _logger = loggers.CreateLogger(LogCategory);
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _following = Task.CompletedTask;
+    private Task _telling = Task.CompletedTask;
 
     private SessionRecovery Recovery => silo.Services.GetRequiredService<SessionRecovery>();
 
@@ -78,7 +80,7 @@ internal sealed class StreamingServer(
         }
 
         await replicas.ReadyAsync(cancellationToken);
-        await SiloRequests.InsistAsync(time, encryption.RequireKeyAsync, cancellationToken);
+        await SiloRequests.InsistAsync(time, () => encryption.RequireKeyAsync(cancellationToken), cancellationToken);
         await replicas.LeaveOutLostAsync(cancellationToken);
         await SiloRequests.InsistAsync(time, gateway.RegisterAsync, cancellationToken);
         gateway.Adopt(await SiloRequests.InsistAsync(
@@ -97,6 +99,7 @@ internal sealed class StreamingServer(
         partition?.Watch();
         replicas.AcceptLeaders();
         await (jetStream?.Ready ?? Task.CompletedTask).WaitAsync(cancellationToken);
+        _telling = TellStreamsAsync();
     }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -107,6 +110,7 @@ internal sealed class StreamingServer(
     {
         await _stopping.CancelAsync();
         await _following;
+        await _telling;
         gateway.StopListening();
         await (jetStream?.StopAsync() ?? Task.CompletedTask);
         await gateway.StopAsync();
@@ -117,6 +121,24 @@ internal sealed class StreamingServer(
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose() => _stopping.Dispose();
+
+    /// <summary>Logs the streams that the store has, so that a start on the wrong directory shows. Clients do not wait for the count.</summary>
+    private async Task TellStreamsAsync()
+    {
+        try
+        {
+            var found = await replicas.CountStreamsAsync().WaitAsync(_stopping.Token);
+            if (jetStream is not null || found.Streams > 0)
+            {
+                var state = jetStream is null ? "off" : options.Gateway.JetStream.Domain is { Length: > 0 } domain ? $"on, in domain {domain}" : "on";
+                ServerLog.StreamsFound(loggers.CreateLogger(ServerHost.LogCategory), state, found.Streams, found.Messages);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or ReplicaUnavailableException)
+        {
+            ServerLog.StreamsNotCounted(_logger, exception.Message);
+        }
+    }
 
     /// <summary>Resumes the sessions of lost silos, and registers the gateway again whenever this server's silo is replaced.</summary>
     private async Task FollowAsync(CancellationToken stopping)

@@ -10,7 +10,10 @@ internal static class AdminWait
         || (silo.GetProperty("leaders").GetInt32() <= (silo.TryGetProperty("only_replicas", out var only) ? only.GetInt32() : 0)
             && !silo.GetProperty("metadata_leader").GetBoolean());
 
-    public static bool IsRemoved(JsonElement cluster, string node) => Find(cluster, node) is null;
+    /// <summary>Whether the node is gone, or its name belongs to another server than the one with the former number, if that is known.</summary>
+    public static bool IsRemoved(JsonElement cluster, string node, ulong? former) => NumberOf(cluster, node) is not { } number || number != (former ?? number);
+
+    public static ulong? NumberOf(JsonElement cluster, string node) => Find(cluster, node)?.GetProperty("number").GetUInt64();
 
     /// <summary>Whether no replica is moving any more.</summary>
     public static bool IsSettled(JsonElement cluster, string node) => cluster.GetProperty("groups").GetProperty("moving").GetInt32() == 0;

@@ -25,7 +25,7 @@ internal sealed class ClusterCommand(AdminConsole console)
             Transfer(),
             NodeAction("drain", Operations.DrainNode, "Move all leaderships away from a node, until it is added again", AdminWait.IsDrained),
             NodeAction("add", Operations.AddNode, "Give a node its share of replicas and leaders; ends a drain or a removal", AdminWait.IsSettled),
-            NodeAction("remove", Operations.RemoveNode, "Move all replicas of a node to other nodes, then remove it from the cluster", AdminWait.IsRemoved),
+            Remove(),
             Balance(),
             Keys(),
         };
@@ -77,6 +77,16 @@ internal sealed class ClusterCommand(AdminConsole console)
             parse => new() { Group = JsonSerializer.SerializeToElement(parse.GetValue(group)), To = parse.GetValue(to) });
     }
 
+    private Command Remove()
+    {
+        var command = new Command("remove", "Move all replicas of a node to other nodes, then remove it from the cluster")
+        {
+            _node, console.DryRun, _noWait, _timeout,
+        };
+        command.SetAction((parse, cancellation) => RemoveAsync(parse, parse.GetRequiredValue(_node), cancellation));
+        return command;
+    }
+
     private Command Balance()
     {
         var command = new Command("balance", "Spread replicas over the zones and evenly over the nodes, which then share the leaders")
@@ -108,6 +118,29 @@ internal sealed class ClusterCommand(AdminConsole console)
         return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
             ? exitCode
             : await WaitAsync(parse, node ?? "", isDone, cancellation);
+    }
+
+    /// <summary>Notes the node's number first, since a new server may be waiting to take its name as soon as it is gone.</summary>
+    private async Task<int> RemoveAsync(ParseResult parse, string node, CancellationToken cancellation)
+    {
+        if (parse.GetValue(console.DryRun) || parse.GetValue(_noWait))
+        {
+            return await console.ActAsync(parse, Operations.RemoveNode, new ActionRequest { NodeId = node }, cancellation);
+        }
+
+        ulong? number = null;
+        var exitCode = await console.PrintAsync(
+            parse,
+            async client =>
+            {
+                var before = await client.AskAsync(Operations.ShowCluster, new ClusterQuery(), cancellation);
+                number = before.IsSuccess ? AdminWait.NumberOf(before.Content, node) : null;
+                return await client.AskAsync(Operations.RemoveNode, new ActionRequest { NodeId = node }, cancellation);
+            },
+            AdminTables.Action);
+        return exitCode != AdminExitCode.Done
+            ? exitCode
+            : await WaitAsync(parse, node, (cluster, name) => AdminWait.IsRemoved(cluster, name, number), cancellation);
     }
 
     /// <summary>Polls until the action is done. A removed server stops, and so no longer answers.</summary>

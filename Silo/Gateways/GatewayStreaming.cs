@@ -29,7 +29,7 @@ internal sealed class GatewayStreaming(
 
     private async Task StartAsync(CancellationToken cancellationToken)
     {
-        await SiloRequests.InsistAsync(time, encryption.RequireKeyAsync, cancellationToken, OnFailure);
+        await SiloRequests.InsistAsync(time, () => encryption.RequireKeyAsync(cancellationToken), cancellationToken, OnFailure);
         await SiloRequests.InsistAsync(time, gateway.RegisterAsync, cancellationToken, OnFailure);
         var inboxes = await SiloRequests.InsistAsync(
             time, grains.GetGrain<IGatewayRegistryGrain>(0).ListAdoptedInboxesAsync, cancellationToken, OnFailure);

@@ -10,15 +10,13 @@ namespace Bayou.Gateway.JetStream.Monitoring;
 /// <param name="accounts">The accounts.</param>
 /// <param name="replicas">The replicas of this server; null on a gateway.</param>
 /// <param name="isServing">Whether requests can be answered.</param>
-/// <param name="isStrict">
-/// Whether a check without parameters looks at JetStream. It does not on servers with the files of NATS Streaming clusters, whose liveness probes ask that way.
-/// </param>
+/// <param name="isStrict">Whether a <see cref="HealthQuestion.IsPlainPodProbe"/> is judged too, as by nats-server.</param>
 internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? replicas, Func<bool> isServing, Func<bool> isStrict)
 {
     public async Task<IReadOnlyList<HealthProblem>> CheckAsync(HealthQuestion question)
     {
         var (account, name, consumer, isMetaOnly) = question;
-        if (account.Length == 0 && !isMetaOnly && !isStrict())
+        if (question.IsPlainPodProbe && !isStrict())
         {
             return [];
         }

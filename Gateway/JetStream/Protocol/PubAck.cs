@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 
@@ -50,6 +51,7 @@ internal sealed class PubAck(string stream, string? domain)
         PublishRefusal.LeadershipLost => ApiErrors.ClusterNotAvail,
         PublishRefusal.Restoring => ApiErrors.StreamNotOpen(StreamPhase.Restoring),
         PublishRefusal.AccountFull => ApiErrors.AccountResourcesExceeded,
+        PublishRefusal.Other when verdict.Detail == Refusals.ServerFull => ApiErrors.InsufficientResources,
         PublishRefusal.ChannelEnded => ApiErrors.StreamStoreFailed("stream is being deleted"),
         PublishRefusal.CounterBroken => ApiErrors.MessageCounterBroken,
         PublishRefusal.NoSchedule => ApiErrors.MessageSchedulesSchedulerInvalid,

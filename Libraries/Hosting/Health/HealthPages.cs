@@ -1,5 +1,6 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Stan;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
@@ -28,6 +29,15 @@ internal static class HealthPages
         // The health check service would log an error for every probe of a server that is starting or waiting for its cluster.
         services.AddLogging(static logging => logging.AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.Critical));
     }
+
+    /// <summary>Makes <c>/healthz</c> fail on a member of a cluster that lacks its peers or its copies. JetStream has its own check for that.</summary>
+    public static void AddMemberCheck(this IServiceCollection services) => services.AddSingleton(static provider =>
+    {
+        var (gateway, replicas) = (provider.GetRequiredService<StanGateway>(), provider.GetRequiredService<IServerReplicas>());
+        return new MemberCheck(() => !gateway.IsServing ? "The server has no contact with a majority of its cluster"
+            : !replicas.HasCaughtUp ? "The server is still copying its replicas"
+            : null);
+    });
 
     public static void MapHealthPages(this IEndpointRouteBuilder endpoints)
     {

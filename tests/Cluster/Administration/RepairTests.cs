@@ -23,7 +23,7 @@ public sealed class RepairTests
             directory.Path, static node => node with { Folder = node.Name, HasNatsFile = true, More = $"server_tags: [ {node.Name} ]" });
         var (a, b, c) = (cluster["a"], cluster["b"], cluster["c"]);
         await using var connection = await ServerCluster.ConnectAsync(a);
-        await CreateAsync(connection, "ON_B", replicas: 1, "b");
+        await CreateAsync(connection, "ON_B", replicas: 1, "b", storage: "memory");
         await CreateAsync(connection, "ON_C", replicas: 1, "c");
         await CreateAsync(connection, "TWO", replicas: 2, "!c");
         await CreateAsync(connection, "UNWANTED", replicas: 1, "b");
@@ -81,9 +81,9 @@ public sealed class RepairTests
     }
 
     /// <summary>Creates a stream with one message.</summary>
-    private static async Task CreateAsync(NatsConnection connection, string name, int replicas, string tag)
+    private static async Task CreateAsync(NatsConnection connection, string name, int replicas, string tag, string storage = "file")
     {
-        var stream = new { name, num_replicas = replicas, placement = new { tags = new[] { tag } } };
+        var stream = new { name, storage, num_replicas = replicas, placement = new { tags = new[] { tag } } };
         using var _ = await StreamApi.AskAsync(connection, "STREAM.CREATE." + name, stream);
         await connection.RequestAsync(name, "first"u8.ToArray(), Timeouts.Long);
     }

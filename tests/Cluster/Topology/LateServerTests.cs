@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Hosting;
@@ -35,6 +36,72 @@ public sealed class LateServerTests
         await cluster["c"].StartAsync();
         await cluster["c"].Process.WaitForPageAsync("/jsz", page => page.GetProperty("streams").GetInt32() >= streams.Length);
         Assert.All(await Task.WhenAll(streams.Select(stream => CountReplicasAsync(connection, stream))), static replicas => Assert.Equal(3, replicas));
+    }
+
+    [Fact]
+    public async Task Server_with_an_empty_directory_waits_until_it_has_its_own_again_or_the_operator_gives_that_up()
+    {
+        const string Waiting = "the one that b had before has the only copy of stream ON_B";
+        using var directory = new TemporaryDirectory();
+        await using var cluster = await ServerCluster.StartAsync(
+            directory.Path, static node => node with { Folder = node.Name, HasNatsFile = true, More = $"server_tags: [ {node.Name} ]" });
+        var (a, b) = (cluster["a"], cluster["b"]);
+        await using var connection = await ServerCluster.ConnectAsync(a);
+        await StreamApi.CreateAsync(connection, "ALL", replicas: 3);
+        using var created = await StreamApi.AskAsync(connection, "STREAM.CREATE.ON_B", new { name = "ON_B", placement = new { tags = (string[])["b"] } });
+        await connection.RequestAsync("ON_B", "kept"u8);
+
+        await b.KillAsync();
+        Directory.Move(b.DataDirectory, directory.File("unmounted"));
+        b.Begin();
+        await b.Process.WaitForLogAsync(Waiting);
+        await AssertUnhealthyAsync(b);
+
+        await b.KillAsync();
+        Directory.Delete(b.DataDirectory, recursive: true);
+        Directory.Move(directory.File("unmounted"), b.DataDirectory);
+        await b.StartAsync();
+        await b.Process.WaitForLogAsync("This server has 2 streams with 1 messages");
+        Assert.Equal(1, await CountMessagesAsync(connection, "ON_B"));
+
+        await b.KillAsync();
+        Directory.Delete(b.DataDirectory, recursive: true);
+        b.Begin();
+        await b.Process.WaitForLogAsync(Waiting);
+        await a.Process.AdministerAsync("cluster remove b");
+        await b.ReadyAsync();
+        await b.Process.WaitUntilHealthyAsync();
+
+        // The new server has a vote and its copy, so the cluster can lose another one.
+        await cluster["c"].KillAsync();
+        using var changed = await StreamApi.AskAsync(connection, "STREAM.DELETE.ON_B", request: null);
+        Assert.Equal(0, await CountMessagesAsync(connection, "ALL"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("jetstream: on")]
+    public async Task Member_of_a_streaming_cluster_is_unhealthy_without_its_peers_except_for_a_plain_probe_of_Kubernetes(string jetStream)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var cluster = ServerCluster.PrepareThree(directory.Path, node => node with { Folder = node.Name, More = jetStream });
+        var alone = cluster["a"];
+        alone.Begin();
+        await alone.Process.WaitForLogAsync("Server is ready");
+        await AssertUnhealthyAsync(alone);
+        await alone.Process.GetPageAsync("healthz?js-enabled-only=true");
+
+        using var kubernetes = new HttpClient { DefaultRequestHeaders = { { "User-Agent", "kube-probe/1.31" } } };
+        await kubernetes.GetStringAsync(new Uri(alone.Process.Monitoring, "healthz"), TestContext.Current.CancellationToken);
+    }
+
+    private static async Task AssertUnhealthyAsync(ClusterNode node) => Assert.Equal(
+        HttpStatusCode.ServiceUnavailable, (await Assert.ThrowsAsync<HttpRequestException>(() => node.Process.GetPageAsync("healthz"))).StatusCode);
+
+    private static async Task<int> CountMessagesAsync(NatsConnection connection, string stream)
+    {
+        using var info = await StreamApi.AskAsync(connection, "STREAM.INFO." + stream, request: null);
+        return info.RootElement.GetProperty("state").GetProperty("messages").GetInt32();
     }
 
     private static async Task<int> CountReplicasAsync(NatsConnection connection, string stream)

@@ -212,6 +212,13 @@ public sealed class AdminCommandTests
     public void NodeIsDrained_WhenItLeadsNothing(int leaders, bool leadsMetadata, bool isDrained) => Assert.Equal(isDrained, AdminWait.IsDrained(
         JsonElement.Parse($$"""{"silos": [{"node_id": "a", "leaders": {{leaders}}, "metadata_leader": {{(leadsMetadata ? "true" : "false")}}}]}"""), "a"));
 
+    [Theory]
+    [InlineData("a", 1, false)]
+    [InlineData("a", 4, true)]
+    [InlineData("b", 2, true)]
+    public void NodeIsRemoved_AlsoWhenANewServerHasTakenItsName(string listed, int number, bool isRemoved) => Assert.Equal(isRemoved, AdminWait.IsRemoved(
+        JsonElement.Parse($$"""{"silos": [{"node_id": "{{listed}}", "number": {{number}}}]}"""), "a", former: 1));
+
     private static async Task<(int ExitCode, string Text)> RunAsync(string line)
     {
         using var output = new StringWriter();

@@ -34,7 +34,7 @@ public sealed class SurfaceTests
         "ForwardOptions", "HubConnection", "HubConnections", "LeafOptions", "LeafRemote", "UplinkOptions",
 
         // Pages.
-        "ClientList",
+        "ClientList", "MemberCheck",
         "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
 
         // Subjects and texts as nats-server has them.

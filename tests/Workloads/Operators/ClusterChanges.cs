@@ -194,14 +194,14 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         }
 
         return isGone;
+    }
 
-        // A cut between the dry run and the command turns a live server into a lost one.
-        void WatchForLoss(string line)
+    /// <summary>A dry run can be out of date: a cut turns a live server into a lost one, or a stream gets its only copy on the server that is down.</summary>
+    private void WatchForLoss(string line)
+    {
+        if (line.Contains(OnlyCopy, StringComparison.Ordinal))
         {
-            if (line.Contains(OnlyCopy, StringComparison.Ordinal))
-            {
-                World.GiveUp(line);
-            }
+            World.GiveUp(line);
         }
     }
 
@@ -236,17 +236,18 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     private async Task RejoinAsync(Server server, Server asked, string after)
     {
         hands.Workload.Tell($"starts {server} with an empty disk");
+        server.Logged += WatchForLoss;
         await InterruptAsync(server);
         var probe = random.Pick("/healthz", "/readyz");
         await hands.WaitForAsync(server, probe, after);
         if (probe == "/healthz" && await hands.ReadAsync(server, "/bayou/cluster") is { } page && !(bool)page["formed"]!
             && await hands.ReadAsync(server, probe) is not null && (bool?)(await hands.ReadAsync(server, "/bayou/cluster"))?["formed"] == false)
         {
-            var block = server.Settings["streaming"]?["cluster"] is null ? "" : ", with a cluster block in streaming";
-            World.Ledger.Report($"replaced server: /healthz is 200 before it has joined{block}", $"{server}: {page.ToJsonString()}");
+            World.Ledger.Report("replaced server: /healthz is 200 before it has joined", $"{server}: {page.ToJsonString()}");
         }
 
         await hands.WaitForAsync(server, "/readyz", after);
+        server.Logged -= WatchForLoss;
         await AdmitAsync(server, asked);
         World.Ledger.Count($"operations: {after}");
     }

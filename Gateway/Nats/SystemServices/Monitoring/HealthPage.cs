@@ -7,20 +7,24 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary><c>/healthz</c> with the parameters of nats-server. A liveness probe passes one that leaves JetStream's cluster out.</summary>
-internal sealed class HealthPage(StandingJobs jobs, IJetStreamReports? jetStream = null)
+internal sealed class HealthPage(StandingJobs jobs, IJetStreamReports? jetStream = null, MemberCheck? member = null)
 {
     private static readonly string[] ServerOnly = ["js-enabled", "js-enabled-only", "js-server-only"];
 
-    public async Task<HealthReport> BuildAsync(IQueryCollection query)
+    public async Task<HealthReport> BuildAsync(IQueryCollection query, string userAgent = "")
     {
-        var question = new HealthQuestion(query["account"].ToString(), query["stream"].ToString(), query["consumer"].ToString(), query.GetBool("js-meta-only"));
+        var question = new HealthQuestion(query["account"].ToString(), query["stream"].ToString(), query["consumer"].ToString(), query.GetBool("js-meta-only"))
+        {
+            IsPlainPodProbe = query.Count == 0 && userAgent.StartsWith("kube-probe/", StringComparison.Ordinal),
+        };
         var hasDetails = query.GetBool("details");
         var problems = question switch
         {
             { Account: "", Stream: not "" } => [Lacks("account", "stream")],
             { Stream: "", Consumer: not "" } => [Lacks("stream", "consumer")],
-            _ when Array.Exists(ServerOnly, query.GetBool) || jetStream is null => [],
-            _ => await jetStream.CheckAsync(question),
+            _ when Array.Exists(ServerOnly, query.GetBool) => [],
+            _ when jetStream is not null => await jetStream.CheckAsync(question),
+            _ => !question.IsPlainPodProbe && member?.FindProblem() is { } problem ? [new HealthProblem("CONNECTION", problem)] : [],
         };
         var report = problems switch
         {
@@ -54,7 +58,14 @@ internal sealed record HealthReport(
 internal sealed record StandingJobReport(string Kind, string Account, string Stream, string? Peer, string Reason, string Since);
 
 /// <summary>Narrows a health check down; an empty name stands for all.</summary>
-public sealed record HealthQuestion(string Account, string Stream, string Consumer, bool IsMetaOnly);
+public sealed record HealthQuestion(string Account, string Stream, string Consumer, bool IsMetaOnly)
+{
+    /// <summary>
+    /// Whether Kubernetes asks without parameters. The pods of NATS Streaming have such probes, and the clusters of released servers passed them at all times.
+    /// A 503 would have those pods killed, or keep the next one from starting.
+    /// </summary>
+    public bool IsPlainPodProbe { get; init; }
+}
 
 /// <summary>One reason why a health check fails.</summary>
 public sealed record HealthProblem(string Type, string Error, string? Account = null, string? Stream = null, string? Consumer = null)

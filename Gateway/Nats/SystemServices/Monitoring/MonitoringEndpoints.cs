@@ -107,7 +107,7 @@ public static class MonitoringEndpoints
 
     private static async Task<IResult> AnswerHealthAsync(HttpContext context)
     {
-        var report = await Get<HealthPage>(context).BuildAsync(context.Request.Query);
+        var report = await Get<HealthPage>(context).BuildAsync(context.Request.Query, context.Request.Headers.UserAgent.ToString());
         return MonitoringAnswer.Text(context, Encoding.UTF8.GetString(ReportJson.Write(report with { StatusCode = null })), report.StatusCode!.Value);
     }
 

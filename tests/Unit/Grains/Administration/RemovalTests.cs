@@ -88,6 +88,39 @@ public sealed class RemovalTests
             PlacementDifference.Between(cluster.Metadata, After(cluster, 1)));
     }
 
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public void RemovalOfALostSilo_IsFinal_OnceAGroupThatNeedsItsVoteHasLetGoOfIt(int replicas, bool isFinal)
+    {
+        var cluster = new TestCluster(3).With("orders", replicas).With("invoices").Kill(1);
+        cluster.Metadata.Apply(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = 1 } });
+        Assert.False(IsFinal(cluster, 1));
+
+        Settle(cluster, "orders");
+        Assert.Equal(isFinal, IsFinal(cluster, 1));
+    }
+
+    [Fact]
+    public void RemovalOfALiveSilo_IsFinal_OnceItHoldsNothing()
+    {
+        var cluster = new TestCluster(4).With("orders");
+        cluster.Metadata.Apply(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = 1 } });
+        Assert.False(IsFinal(cluster, 1));
+
+        Settle(cluster, "orders");
+        Assert.True(IsFinal(cluster, 1));
+    }
+
+    private static void Settle(TestCluster cluster, string channel)
+    {
+        var placement = cluster.Metadata.Channels[channel];
+        cluster.Metadata.Apply(new MetadataCommand { SettleGroup = new SettleGroup { Group = placement.Group.Value, Replicas = { placement.Leaving } } });
+    }
+
+    private static bool IsFinal(TestCluster cluster, ulong silo) =>
+        RemovalCheck.IsFinal(new SiloNumber(silo), cluster.Known, ClusterSummarizer.Of(cluster.Known, static _ => null, []));
+
     private static string? Obstacle(TestCluster cluster, ulong silo) => RemovalCheck.Obstacle(new SiloNumber(silo), After(cluster, silo), cluster.Known);
 
     private static RemovalCheck.Losses Losses(TestCluster cluster, ulong silo) =>
