@@ -17,7 +17,7 @@ public sealed class LoadDigest(RecordEncryption encryption, bool hasSubjects)
 
     public bool IsEqual => _given == _stored;
 
-    /// <summary>Notes the time of each message that is to be stored, and of each stand-in. A stream raises a time that is earlier than the one before.</summary>
+    /// <summary>Notes the time of each message and stand-in, since a stream raises a time that is earlier than the one before.</summary>
     public void Advance(long timestamp) => _time = Math.Max(_time, timestamp);
 
     /// <summary>Adds a message as the backup has it, with the headers that it is to be stored with.</summary>

@@ -31,7 +31,7 @@ internal static class SavedProgress
 
     /// <summary>
     /// The record that creates a consumer with its saved progress; null if it has to go on at its ack floor. A client may have made the bytes up, so only
-    /// what fits the channel is taken.
+    /// what fits the channel is taken. The letters that were sent again are left out, since that list has messages of another stream deleted.
     /// </summary>
     /// <param name="settings">The consumer.</param>
     /// <param name="channel">The channel, which has all messages of the backup.</param>
