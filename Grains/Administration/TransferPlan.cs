@@ -46,7 +46,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
             return Refuse(AdminOutcome.Unchanged, $"{to} leads group {found.Group} already.");
         }
 
-        var successors = Successors(found, cluster);
+        var successors = Successors(found, cluster, cluster.Silos.FirstOrDefault(silo => silo.NodeId == leader)?.Number ?? 0);
         var chosen = successors.Find(successor => to is null || successor == to);
         return chosen is not null
             ? new TransferPlan(found.Group, leader, chosen)
@@ -58,13 +58,16 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
                 successors);
     }
 
-    /// <summary>The nodes that could take over, starting with the one that leads the fewest channels.</summary>
-    private static List<string> Successors(GroupSummary group, ClusterSummary cluster) =>
+    /// <summary>
+    /// The nodes that could take over, starting with the one that leads the fewest channels. Among equals the next one after the leader comes first, so that
+    /// repeated step-downs reach them all.
+    /// </summary>
+    private static List<string> Successors(GroupSummary group, ClusterSummary cluster, ulong leaderNumber) =>
     [
         .. group.Replicas
             .Where(replica => replica is { Voter: true, Leader: false, State: ReplicaState.Ok, Lag: <= MaxLag })
             .Join(cluster.Silos.Where(silo => silo is { Drained: false, Leaving: false }), replica => replica.NodeId, silo => silo.NodeId, (_, silo) => silo)
-            .OrderBy(silo => silo.Leaders).ThenBy(silo => silo.Number)
+            .OrderBy(silo => silo.Leaders).ThenBy(silo => silo.Number < leaderNumber).ThenBy(silo => silo.Number)
             .Select(silo => silo.NodeId),
     ];
 

@@ -46,6 +46,9 @@ internal sealed class ConsumerReceiver
 
     public bool HasDeadline => ExpiresAt < Never;
 
+    /// <summary>Whether this is a no-wait pull that came when no message was left. Its client is told so once its inbox has a subscriber.</summary>
+    public bool HasFoundNothing { get; set; }
+
     /// <summary>Since when the receiver's inbox has had no subscriber; null if it had one at the last check.</summary>
     public long? AbsentSince { get; set; }
 

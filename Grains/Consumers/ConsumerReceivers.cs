@@ -106,13 +106,10 @@ internal sealed class ConsumerReceivers(
     public void Add(PullOrder order, ulong? available, long now)
     {
         var request = new ConsumerReceiver(open(_settings, order.Inbox), order, now);
+        request.HasFoundNothing = available == 0 && !request.HasDeadline;
         if (!group.Admit(request, now))
         {
             Finish(request, ReceiverNotice.PinMismatch);
-        }
-        else if (available == 0 && !request.HasDeadline && IsThere(request, now))
-        {
-            Finish(request, ReceiverNotice.NoMessages);
         }
         else if (available > 0 && Count > 0 && IsThere(request, now) && IsWantedMore(available.Value, now))
         {
@@ -298,6 +295,12 @@ internal sealed class ConsumerReceivers(
         if (!IsThere(receiver, now))
         {
             Miss(receiver, now);
+            return;
+        }
+
+        if (receiver.HasFoundNothing)
+        {
+            Finish(receiver, ReceiverNotice.NoMessages);
             return;
         }
 

@@ -1,6 +1,7 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.MirrorsAndSources;
@@ -35,7 +36,8 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
         return (_copy.Last - _offset, _copy.Last < marks.From ? 0 : timestamp);
     }
 
-    protected override StoredMessage Convert(StoredMessage message) => Reader.Transform(message) with { Sequence = message.Sequence + _offset };
+    protected override StoredMessage Convert(StoredMessage message) =>
+        Reader.Transform(message) with { Sequence = message.Sequence + _offset, Headers = WithoutConditions(message.Headers) };
 
     protected override async Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages)
     {
@@ -52,4 +54,17 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
     }
 
     protected override ulong? PositionToLog(ulong passed) => null;
+
+    /// <summary>Drops the expectations and the batch headers, which were meant for the origin. A block that has no other lines goes too.</summary>
+    private static byte[] WithoutConditions(byte[] headers)
+    {
+        var lines = HeaderBlock.LinesOf(headers);
+        if (lines.IndexOf("\r\nNats-Expected-"u8) < 0 && lines.IndexOf("\r\nNats-Batch-"u8) < 0)
+        {
+            return headers;
+        }
+
+        var rest = HeaderBlock.Rewrite(headers, "", "Nats-Expected-", "Nats-Batch-");
+        return rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
+    }
 }

@@ -27,7 +27,8 @@ public sealed partial class ClientGrain
     /// <summary>Subscriptions that ended while they were joining channels, and may still have members on some.</summary>
     private readonly List<WildcardSubscription> _abandoned = [];
 
-    private readonly CancellationTokenSource _disposed = new();
+    /// <summary>Cancelled when this activation ends. From then on Orleans throws at each use of its state.</summary>
+    private readonly CancellationTokenSource _deactivated = new();
 
     /// <summary>Completed to wake the follow loop when there is something to clean up, although no channel was created.</summary>
     private TaskCompletionSource _unsettled = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -264,9 +265,9 @@ public sealed partial class ClientGrain
     /// <summary>Joins channels as they are created, for as long as the session has a wildcard subscription.</summary>
     private async Task FollowChannelsAsync()
     {
-        var stopping = _disposed.Token;
+        var stopping = _deactivated.Token;
         var known = default(GroupId);
-        while ((State.Wildcards.Count > 0 || _abandoned.Count > 0) && !stopping.IsCancellationRequested)
+        while (!stopping.IsCancellationRequested && (State.Wildcards.Count > 0 || _abandoned.Count > 0))
         {
             try
             {
@@ -301,7 +302,10 @@ public sealed partial class ClientGrain
         }
 
         _isFollowing = false;
-        Rest();
+        if (!stopping.IsCancellationRequested)
+        {
+            Rest();
+        }
     }
 
     /// <summary>

@@ -65,6 +65,8 @@ public sealed partial class ClientGrain(
         return Task.CompletedTask;
     }
 
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => _deactivated.CancelAsync();
+
     public async Task<ConnectResult> ConnectAsync(ConnectRequest request)
     {
         await _changing.WaitAsync();
@@ -170,8 +172,8 @@ public sealed partial class ClientGrain(
     public void Dispose()
     {
         StopHeartbeats();
-        _disposed.Cancel();
-        _disposed.Dispose();
+        _deactivated.Cancel();
+        _deactivated.Dispose();
         _changing.Dispose();
     }
 

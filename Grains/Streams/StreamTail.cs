@@ -346,11 +346,13 @@ internal sealed partial class StreamTail
     {
         var subject = SubjectOf(record);
         var isWanted = IsWanted(subject);
-        if (isWanted)
+        if (isWanted && Settings.Republish is not null)
         {
-            TakeWanted(subject, headers, sequence);
+            _subjects.TryFindNewest(subject, out var previous, out _);
+            Republish(sequence, previous);
         }
 
+        RemoveDisplaced(subject, headers, isWanted);
         if (_early is null)
         {
             _subjects.Add(subject, sequence, size);
@@ -400,17 +402,9 @@ internal sealed partial class StreamTail
     private static ReadOnlySpan<byte> EndedBy(ReadOnlySpan<byte> headers) =>
         HeaderBlock.Find(headers, "Nats-Schedule-Next"u8).SequenceEqual("purge"u8) ? HeaderBlock.Find(headers, "Nats-Scheduler"u8) : [];
 
-    /// <summary>
-    /// Removes the messages that a new one displaces, and queues the new one for republishing. Not called for a message that interest retention drops at once.
-    /// </summary>
-    private void TakeWanted(ReadOnlySpan<byte> subject, in PublishHeaders headers, ulong sequence)
+    /// <summary>Removes the messages that a new one displaces. One that interest retention drops at once needs no room, but its rollup holds.</summary>
+    private void RemoveDisplaced(ReadOnlySpan<byte> subject, in PublishHeaders headers, bool isWanted)
     {
-        if (Settings.Republish is not null)
-        {
-            _subjects.TryFindNewest(subject, out var previous, out _);
-            Republish(sequence, previous);
-        }
-
         switch (Settings.AllowsRollup ? headers.Rollup : Rollup.None)
         {
             case Rollup.All:
@@ -420,7 +414,7 @@ internal sealed partial class StreamTail
                 RemoveOldest(subject, keep: 0);
                 break;
             default:
-                if (Settings.MaxMessagesPerSubject > 0)
+                if (isWanted && Settings.MaxMessagesPerSubject > 0)
                 {
                     RemoveOldest(subject, keep: Settings.MaxMessagesPerSubject - 1);
                 }

@@ -34,6 +34,12 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
             service.Offer(ApiSubject.Prefix + subject, this, scope: scope, router: router);
         }
 
+        // The system account has no streams, and its users are told so, unless it uses the JetStream of another account or of a leaf.
+        foreach (var subject in (string[])["INFO", "STREAM.>", "CONSUMER.>"])
+        {
+            service.Offer(ApiSubject.Prefix + subject, this, asked => system.Streams.Account.TakeRequests(asked), scope, router);
+        }
+
         SuperCluster?.Calls.Handle(Verb, async (_, body) =>
             DirectoryJson.Read<ForwardedRequest>(body) is var request && Parse(request.Subject, request.Body, request.Hops) is var (operation, handle)
                 ? ApiAnswer.Write(operation, await handle())
@@ -61,6 +67,8 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
             ["META", "FORGET", var cluster] => (ApiOperation.MetaForget, () => ForgetAsync(cluster)),
             ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
             ["SERVER", "EVACUATE"] => (ApiOperation.MetaServerEvacuate, () => WithServerAsync(body, EvacuateAsync)),
+            _ when ApiSubject.Parse(subject) is { Operation: not ApiOperation.ConsumerMsgNext and var operation } =>
+                (operation, static () => Task.FromResult<object>(ApiErrors.NotEnabledForAccount)),
             _ => null,
         };
 

@@ -98,9 +98,7 @@ internal sealed partial class JetStreamApi
         var isInfo = request.Operation == ApiOperation.StreamInfo;
         if (await Streams.Account.WaitForHandoverAsync(request.Stream, isInfo ? HandoverQueue.Limit / 4 : HandoverQueue.Limit) is { } move && !isInfo)
         {
-            return request.Operation is ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet
-                ? ApiReply.Status("503")
-                : Conclude(call, ApiAnswer.Refuse(request.Operation, ApiErrors.StreamHeld(move.Cluster)));
+            return Unavailable(call, request.Operation, ApiErrors.StreamHeld(move.Cluster));
         }
 
         try

@@ -331,9 +331,8 @@ internal sealed partial class JetStreamApi
 
     private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
         await held ? await HandleAsync(call, replyTo)
-        : ApiSubject.Parse(call.Subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
-            ? Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
-            : ApiReply.Status("503");
+        : ApiSubject.Parse(call.Subject) is { } request ? Unavailable(call, request.Operation, ApiErrors.ClusterNotAvail)
+        : ApiReply.Status("503");
 
     private void AcknowledgeUpTo(ConsumerSettings consumer, ulong sequence)
     {
@@ -371,19 +370,20 @@ internal sealed partial class JetStreamApi
 
     private ApiReply Fail(ApiCall call, ApiOperation operation, Exception exception)
     {
-        if (exception is LeaderMovedException { IsStopped: true })
-        {
-            return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.StreamStopped));
-        }
-
-        // The log has said which servers are down, and clients of an absent stream ask again and again.
-        if (!exception.IsAbsence())
+        // The log has said which servers are down and which streams have stopped, and their clients ask again and again.
+        var isStopped = exception is LeaderMovedException { IsStopped: true };
+        if (!isStopped && !exception.IsAbsence())
         {
             LogRequestFailed(exception, call.Subject);
         }
 
-        return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
+        return Unavailable(call, operation, isStopped ? ApiErrors.StreamStopped : ApiErrors.ClusterNotAvail);
     }
+
+    /// <summary>Refuses a request for now. A pull or a direct get gets a status: its client would take an error's JSON for a message.</summary>
+    private ApiReply Unavailable(ApiCall call, ApiOperation operation, ApiError error) => operation is ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet
+        ? ApiReply.Status("503")
+        : Conclude(call, ApiAnswer.Refuse(operation, error));
 
     [LoggerMessage(3207, LogLevel.Information, "{Subject} in account {Account} done for {Client}")]
     private partial void LogDeleted(string subject, string account, string client);

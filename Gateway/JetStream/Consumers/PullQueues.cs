@@ -63,6 +63,5 @@ internal sealed class PullQueues(TimeProvider time)
     }
 
     /// <summary>Whether a pull has reached no consumer. One that is refused for what it asks gets another status.</summary>
-    private static bool IsFailure(ApiReply? reply) =>
-        reply is { } given && (given.Body.Length > 0 || given.Headers.Span.SequenceEqual(ServerWriter.NoResponders));
+    private static bool IsFailure(ApiReply? reply) => reply is { } given && given.Headers.Span.SequenceEqual(ServerWriter.NoResponders);
 }

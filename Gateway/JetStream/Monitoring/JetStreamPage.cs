@@ -28,7 +28,10 @@ internal sealed class JetStreamPage(
 
     private JetStreamOptions Own => settings.Options.JetStream;
 
-    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory ?? Store, Own.IsStrict);
+    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory ?? Store, Own.IsStrict)
+    {
+        Domain = Own.Domain,
+    };
 
     /// <summary>Where the streams are without <c>store_dir</c>. Tools take a server that names no place for one without JetStream.</summary>
     private string Store => replicas is null ? "none" : streaming.Store switch

@@ -82,6 +82,8 @@ internal sealed record JetStreamLimitsReport(long MaxMemory, long MaxStorage, st
     public TimeSpan SyncInterval { get; }
 
     public bool SyncAlways { get; } = true;
+
+    public string? Domain { get; init; }
 }
 
 internal sealed record JetStreamAccount : JetStreamTotals

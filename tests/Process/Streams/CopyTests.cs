@@ -232,6 +232,19 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
         await client.ExpectAsync(_copy, expected);
     }
 
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("K: v\r\n", "NATS/1.0\r\nK: v\r\n\r\n")]
+    public async Task Mirror_DropsTheHeadersOfBatchesAndExpectations(string own, string expected)
+    {
+        await using var client = await FillAsync("\"allow_atomic\":true,");
+        await client.PutCopyAsync(_copy, Mirror);
+        await client.PublishAsync($"{_origin}.a", "a", $"NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 1\r\n{own}Nats-Batch-Commit: 1\r\n\r\n");
+        await client.PublishAsync($"{_origin}.a", "b", $"NATS/1.0\r\n{own}Nats-Expected-Last-Sequence: 1\r\n\r\n");
+        await client.ExpectAsync(_copy, "a b");
+        Assert.Equal([("a", expected), ("b", expected)], await client.ReadAsync(_copy));
+    }
+
     private static int SequenceIn(NatsMessage advisory) => JsonElement.Parse(advisory.Payload).GetProperty("stream_seq").GetInt32();
 
     private Task<NatsMessage> GetAsync(StreamClient client, string word) =>

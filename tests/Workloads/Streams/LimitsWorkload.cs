@@ -68,10 +68,11 @@ public sealed class LimitsWorkload(World world) : Workload(world)
         {
             Ledger.Report("limited stream: stays above its limits", info.Body.ToJsonString());
         }
-        else if (!KeepsTotals(info))
+        else if (_history.Updates.TrueForAll(limits => (long)info["state"]!["messages"]! > limits.Messages)
+            || _history.Updates.TrueForAll(limits => (long)info["state"]!["bytes"]! > limits.Bytes))
         {
-            var circumstance = _history.Updates.Count > 1 ? "after an update" : "as created";
-            Ledger.Report($"limited stream: is above its limits with discard new, {circumstance}", info.Body.ToJsonString());
+            // With discard new, a stream keeps what it has taken under an earlier, higher limit.
+            Ledger.Report("limited stream: is above every limit that it has had", info.Body.ToJsonString());
         }
     }
 

@@ -27,19 +27,17 @@ internal sealed class RemovalHistory
                 (entry.Ttl != TimeSpan.MaxValue && age >= limits.Age)
                 || later.Count(other => other.Message.Subject == entry.Message.Subject) >= limits.PerSubject
 
-                // A stream that refuses what is new removes only what a lower limit leaves no room for.
-                || ((!limits.DiscardsNew || limits != Updates[0])
+                // A stream that refuses what is new removes nothing for these limits, even when an update lowers them.
+                || (!limits.DiscardsNew
                     && (later.Count >= limits.Messages || later.Append(entry).Sum(static one => one.Message.Payload.Length + OverheadBytes) > limits.Bytes)));
     }
 
     /// <summary>Names what had surely removed a message by a time; null if nothing had.</summary>
     public string? FindSureRemoval(Entry entry, TimeSpan time)
     {
-        var rollups = Entries.FindAll(other => other.Sequence > entry.Sequence && other.Message.AcknowledgedAt < time && other.RollsUp(entry));
         return Removals.Find(removal => removal.DoneAt < time && removal.AskedAt > entry.Message.AcknowledgedAt && removal.Keep == 0 && removal.Covers(entry))
                 is { } done ? done.Kind
-            : rollups.Exists(static rollup => rollup.IsWanted) ? "a rollup"
-            : rollups.Count > 0 ? "a rollup that no consumer wants"
+            : Entries.Exists(other => other.Sequence > entry.Sequence && other.Message.AcknowledgedAt < time && other.RollsUp(entry)) ? "a rollup"
             : entry.SeenGoneAt < time ? "a read that did not find it"
             : null;
     }

@@ -28,6 +28,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     private const string AllServers = "PING";
 
     private static readonly TimeSpan StatisticsInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectionsInterval = TimeSpan.FromSeconds(30);
 
     private readonly IServiceProvider _services;
     private readonly AccountTable _accounts;
@@ -38,6 +39,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     private readonly InternalPublishers _replies;
     private bool _describesClients;
     private ITimer? _timer;
+    private ITimer? _connectionsTimer;
     private long _count;
 
     public SystemService(
@@ -71,7 +73,11 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         return Task.CompletedTask;
     }
 
-    public void Dispose() => _timer?.Dispose();
+    public void Dispose()
+    {
+        _timer?.Dispose();
+        _connectionsTimer?.Dispose();
+    }
 
     /// <summary>Subscribes to the requests that the current settings call for, unless already subscribed. One thread at a time.</summary>
     public void Follow()
@@ -104,6 +110,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         _registry.LoggedIn += client => OnLoggedIn(client.Describe());
         _registry.Closed += client => OnClosed(client, client.Describe());
+        _registry.LoggedIn += client => PublishConnections(client.Account);
+        _registry.Closed += client => PublishConnections(client.Account);
         if (_services.GetService<LeafRegistry>() is { } leaves)
         {
             leaves.Opened += leaf => OnLoggedIn(leaf.Describe());
@@ -113,6 +121,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         // The statistics name the clusters in reach, so they are the event for a connection that has come or gone.
         _services.GetService<SuperClusterMesh>()?.Changed += () => _ = Task.Run(PublishStatisticsAsync);
         _timer = _time.CreateTimer(_ => _ = PublishStatisticsAsync(), null, StatisticsInterval, StatisticsInterval);
+        _connectionsTimer = _time.CreateTimer(_ => PublishConnections(), null, ConnectionsInterval, ConnectionsInterval);
     }
 
     /// <summary>Answers on the thread pool: building a page is too slow for the thread that reads from the client.</summary>
@@ -321,6 +330,25 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             Received = DataStats.Sent(totals),
             Reason = ClosedReasons.Text(reason),
         });
+    }
+
+    private void PublishConnections()
+    {
+        foreach (var account in _accounts.Own.Where(static account => account.ClientCount + account.LeafCount > 0))
+        {
+            PublishConnections(account);
+        }
+    }
+
+    /// <summary>Not on the older subject of this event: a nats-server of the cluster would count these clients against its own limits.</summary>
+    private void PublishConnections(Account account)
+    {
+        if (account != _accounts.Global)
+        {
+            Publish(
+                $"$SYS.ACCOUNT.{account.Name}.SERVER.CONNS",
+                () => new AccountEvent(Get<AccstatzPage>().Measure(account), Describe(), GoFormat.Time(_time.GetUtcNow())));
+        }
     }
 
     /// <summary>Publishes an event if its subject has a subscriber; otherwise the event is not even built.</summary>

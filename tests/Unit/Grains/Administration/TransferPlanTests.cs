@@ -34,6 +34,17 @@ public sealed class TransferPlanTests
         Assert.Equal((outcome, allowed), (refusal.Outcome, string.Join(' ', refusal.Allowed)));
     }
 
+    [Theory]
+    [InlineData("a", "b")]
+    [InlineData("b", "c")]
+    [InlineData("c", "a")]
+    public void NodesThatLeadEquallyMany_TakeTurns(string leader, string successor)
+    {
+        var group = _orders with { Leader = leader, Replicas = [.. _cluster.Silos.Select(silo => Replica(silo.NodeId, silo.NodeId == leader))] };
+        var silos = _cluster.Silos.Select(static silo => silo with { Leaders = 0 }).ToList();
+        Assert.Equal(successor, TransferPlan.Of("7", to: null, _cluster with { Silos = silos, Groups = [group] }).To);
+    }
+
     [Fact]
     public void NodeThatIsNotUpToDate_DoesNotLead()
     {

@@ -51,6 +51,21 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal(notice, Assert.Single(await client.ReceiveAsync(1)).Notice);
     }
 
+    [Fact]
+    public async Task NoWaitPullThatOvertakesItsInbox_GetsNoMessages_AlthoughNoMorePullsMayWait()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var client = fixture.Inboxes["hasty"];
+        client.Rest = 0;
+        var consumer = await fixture.CreateAsync(Puller with { MaxWaiting = 1 });
+        await consumer.PullAsync(Order("patient", batch: 1));
+        await consumer.PullAsync(Order("hasty", batch: 1, expires: 0, hasToWait: false));
+        Assert.Equal((1, 0), await CountAsync(consumer));
+        client.Rest = 10;
+        fixture.Time.Advance(TimeSpan.FromMilliseconds(5));
+        Assert.Equal(ReceiverNotice.NoMessages, Assert.Single(await client.ReceiveAsync(1)).Notice);
+    }
+
     [Theory]
     [InlineData(0, 10)]
     [InlineData(30, 30)]

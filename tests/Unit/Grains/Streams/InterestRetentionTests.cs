@@ -251,14 +251,12 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal([2], _stream.Messages);
     }
 
-    /// <summary>
-    /// A message that matches no consumer is dropped without effect: messages that its rollup or the per-subject limit would have removed stay.
-    /// </summary>
+    /// <summary>A message that matches no consumer needs no room under the limit of its subject. Its rollup holds all the same, as in nats-server.</summary>
     [Theory]
-    [InlineData("Nats-Rollup: all")]
-    [InlineData("Nats-Rollup: sub")]
-    [InlineData("K: v")]
-    public void AMessageThatMatchesNoConsumer_DisplacesNoStoredMessage(string header)
+    [InlineData("Nats-Rollup: all", new ulong[0])]
+    [InlineData("Nats-Rollup: sub", new ulong[] { 1 })]
+    [InlineData("K: v", new ulong[] { 1, 2 })]
+    public void AMessageThatMatchesNoConsumer_DisplacesOnlyWhatItRollsUp(string header, ulong[] left)
     {
         var settings = Settings(StreamRetention.Interest) with { AllowsRollup = true, MaxMessagesPerSubject = 1 };
         _stream.Lead(settings with { Retention = StreamRetention.Limits });
@@ -267,7 +265,7 @@ public sealed class InterestRetentionTests : IDisposable
         _interest = _stream.KeepByInterest();
         AddConsumer(1, "jobs.a");
         _stream.Publish(["jobs.b"], $"NATS/1.0\r\n{header}\r\n\r\n");
-        Assert.Equal([1, 2], _stream.Messages);
+        Assert.Equal(left, _stream.Messages);
     }
 
     /// <summary>The acks are in the log, and the entry that removes the messages is not: the next leader makes it.</summary>
