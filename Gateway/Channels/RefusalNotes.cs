@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 
@@ -16,8 +17,12 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, ChannelP
         or PublishRefusal.DuplicateInBatch or PublishRefusal.ExpectationInBatch or PublishRefusal.RollupInBatch;
 
     /// <summary>Whether it is surely not stored, and can be sent again until the channel has room.</summary>
-    public bool CanWait => Channel is not null && Verdict.Reason is PublishRefusal.None or PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes
-        or PublishRefusal.TooManyOfSubject or PublishRefusal.AccountFull or PublishRefusal.DiskNearlyFull;
+    public bool CanWait => Channel is not null && (Verdict.Reason == PublishRefusal.None || LacksRoom(Verdict));
+
+    /// <summary>Whether a limit of the channel, its account or its server has refused a message.</summary>
+    public static bool LacksRoom(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.ServerFull }
+        || verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject or PublishRefusal.AccountFull
+            or PublishRefusal.DiskNearlyFull;
 }
 
 /// <summary>Collects the refusals of a sender whose protocol has no inbox for each ack, so that each can be traced to its message.</summary>

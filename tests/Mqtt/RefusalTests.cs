@@ -71,6 +71,23 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
+    [Fact]
+    public async Task A_message_waits_for_a_full_server_and_its_device_stays_connected()
+    {
+        await using var small = new MqttServer { More = "jetstream { max_memory_store: 3000 }" };
+        await using var nats = await small.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { Storage = StreamConfigStorage.Memory });
+        using var device = await ConnectAsync(small.Port, Hello.Lasting(4));
+        var payload = new string('x', 2000);
+        await device.PublishAsync(_name, payload);
+        await device.SendAsync(device.EncodePublish(_name, payload, 1, id: 2));
+        await (await small.GetAsync()).WaitForLogAsync("insufficient resources");
+        await device.PingAsync();
+
+        await stream.PurgeAsync(new StreamPurgeRequest());
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 2));
+    }
+
     /// <summary>v3 4.8.0-2.</summary>
     [Fact]
     public async Task A_client_with_too_many_messages_that_wait_is_closed()

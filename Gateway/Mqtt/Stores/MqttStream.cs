@@ -95,7 +95,7 @@ internal sealed class MqttStream : IPubAckWriter
             (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
             (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}")
             {
-                IsStoreFull = verdict.Reason is PublishRefusal.TooManyBytes or PublishRefusal.TooManyMessages or PublishRefusal.AccountFull,
+                IsStoreFull = RefusedPublish.LacksRoom(verdict),
             },
         };
     }

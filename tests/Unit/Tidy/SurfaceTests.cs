@@ -25,16 +25,16 @@ public sealed class SurfaceTests
 
         // The server and its settings.
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",
-        "DashboardViewer", "ServerIdentity",
+        "DashboardViewer", "MqttOptions", "ServerIdentity",
 
         // Other clusters.
         "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "SuperClusterMesh",
 
         // Store and forward.
-        "ForwardOptions", "HubConnection", "HubConnections", "LeafOptions", "LeafRemote", "UplinkOptions",
+        "ForwardOptions", "HubConnection", "HubConnections", "HubObstacle", "LeafOptions", "LeafRemote", "UplinkOptions",
 
         // Pages.
-        "ClientList", "MemberCheck",
+        "ClientList",
         "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
 
         // Subjects and texts as nats-server has them.
