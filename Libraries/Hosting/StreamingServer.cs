@@ -46,13 +46,17 @@ internal sealed class StreamingServer(
     {
         silo.Replaced += gateways.ForgetAll;
         silo.Replaced += () => Volatile.Read(ref _replaced).TrySetResult();
-        gateway.Accept();
+        if (options.ServesStreaming)
+        {
+            gateway.Accept();
+        }
+
         if (options.Peers is { ByRoutes: true })
         {
             jetStream?.RefuseForNow(() => replicas.HasCluster);
         }
 
-        if (!gateway.SharesClients)
+        if (options.ServesStreaming && !gateway.SharesClients)
         {
             gateway.Offer();
         }
@@ -73,7 +77,7 @@ internal sealed class StreamingServer(
             throw new IOException($"Discovered another streaming server with cluster id {options.Streaming.ClusterId} in the NATS system");
         }
 
-        if (gateway.SharesClients)
+        if (options.ServesStreaming && gateway.SharesClients)
         {
             // Not earlier: this server would have answered its own check for another server.
             gateway.Offer();

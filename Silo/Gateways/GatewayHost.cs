@@ -52,7 +52,8 @@ internal static class GatewayHost
         builder.Services.AddSingleton<SiloFinder>();
         builder.Services.AddSingleton<IRouteInfoExtension>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
-        builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayStreaming>();
+        builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(
+            provider => ActivatorUtilities.CreateInstance<GatewayStreaming>(provider, options));
         builder.Services.AddHostedService(static provider => CreateWatch(provider));
         if (ServerFeature.FindGrainHosting(features) is { } hosting)
         {

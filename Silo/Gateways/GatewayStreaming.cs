@@ -3,6 +3,7 @@ using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting;
+using Bayou.Hosting.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Silo.Gateways;
@@ -11,7 +12,7 @@ namespace Bayou.Silo.Gateways;
 /// Starts the streaming side of a gateway once silos can be called, and stops it before the Orleans client stops. Core NATS does not wait for it.
 /// </summary>
 internal sealed class GatewayStreaming(
-    StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, StreamingOptions streaming, ILoggerFactory loggers,
+    StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, ServerOptions options, ILoggerFactory loggers,
     TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
@@ -21,8 +22,12 @@ internal sealed class GatewayStreaming(
 
     public void Participate(IClusterClientLifecycle lifecycle)
     {
-        gateway.Accept();
-        gateway.Offer();
+        if (options.ServesStreaming)
+        {
+            gateway.Accept();
+            gateway.Offer();
+        }
+
         _ = ReportWaitingAsync();
         lifecycle.Subscribe(nameof(GatewayStreaming), ServiceLifecycleStage.Active, StartAsync, _ => StopAsync());
     }
@@ -57,7 +62,7 @@ internal sealed class GatewayStreaming(
         using var timer = new PeriodicTimer(ReportInterval, time);
         while (await timer.WaitForNextTickAsync() && !gateway.HasServed)
         {
-            ServerLog.WaitsForSilos(_logger, streaming.ClusterId, silos.ToString(), _trouble);
+            ServerLog.WaitsForSilos(_logger, options.Streaming.ClusterId, silos.ToString(), _trouble);
         }
     }
 }

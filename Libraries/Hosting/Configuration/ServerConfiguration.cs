@@ -102,6 +102,7 @@ internal static class ServerConfiguration
         CheckOddities(options, files, arguments.IsOn(FlagTable.Test) ? report.AddError : report.AddWarning, report);
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);
+        options = WithoutUnusedDirectory(options, report);
         RefuseUnprotected(options, report);
         if (report.Errors.Count > 0)
         {
@@ -167,6 +168,18 @@ internal static class ServerConfiguration
 
         report.AddWarning(report.LocationOf("mqtt"), "mqtt has no effect without jetstream, in whose streams sessions and messages are kept");
         return options with { Gateway = options.Gateway with { Mqtt = new() } };
+    }
+
+    /// <summary>A server for core NATS alone stores no messages, so it needs no directory. One that the configuration names is used all the same.</summary>
+    private static ServerOptions WithoutUnusedDirectory(ServerOptions options, ConfigReport report)
+    {
+        // In a file without a streaming block the streaming keys stand at the top.
+        string[] keys = ["streaming.dir", "dir", "streaming.store", "store"];
+        var isUnused = options is { ServesStreaming: false, Role: ServerRole.Server, Peers: null, Gateway.JetStream.IsEnabled: false }
+            && options.Streaming is { Store: StoreKind.File, FaultToleranceGroup: "", IsPartitioned: false, Mirror: null }
+            && options.Streaming.Directory == new StreamingOptions().Directory
+            && Array.TrueForAll(keys, key => report.LocationOf(key) == Language.SourceLocation.None);
+        return isUnused ? options with { Streaming = options.Streaming with { Store = StoreKind.Memory } } : options;
     }
 
     /// <summary>Lets the routes form one JetStream cluster, unless the streaming side is clustered, partitioned or in a fault tolerance group.</summary>

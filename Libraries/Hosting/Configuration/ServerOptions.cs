@@ -20,6 +20,9 @@ internal sealed record ServerOptions
     /// <summary>The streaming side.</summary>
     public StreamingOptions Streaming { get; init; } = new();
 
+    /// <summary>Whether clients of NATS Streaming are served. Default true; <c>streaming: false</c> turns it off.</summary>
+    public bool ServesStreaming { get; init; } = true;
+
     /// <summary>The database of a SQL store.</summary>
     public SqlOptions Sql { get; init; } = new();
 

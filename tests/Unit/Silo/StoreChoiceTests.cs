@@ -1,5 +1,7 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
 using Bayou.Records;
 using Bayou.Replication.Formation;
@@ -46,6 +48,20 @@ public sealed class StoreChoiceTests : IDisposable
         var loaded = ServerConfiguration.Load(["-c", ConfFile], With((ConfFile, text)) with { HasDirectory = static _ => true });
         Assert.Equal((directory, former), (Valid(loaded).Streaming.Directory, loaded.FormerDirectory));
     }
+
+    [Theory]
+    [InlineData("streaming: false", "", true)]
+    [InlineData("streaming: true", "", false)]
+    [InlineData("streaming: false", "-js", false)]
+    [InlineData("streaming: false", "-dir bayou-data", false)]
+    [InlineData("streaming: false", "-store file", false)]
+    [InlineData("streaming: false, jetstream { enabled: false, store_dir: d }", "", false)]
+    public void Directory_IsDoneWithout_OnlyIfNoClientCanStoreAndNoneIsNamed(string text, string flags, bool isInMemory) => Assert.Equal(
+        isInMemory ? StoreKind.Memory : StoreKind.File, Options(text, flags.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Streaming.Store);
+
+    [Fact]
+    public void ReloadThatTurnsJetStreamOn_IsRefusedOnAServerWithoutADirectory() =>
+        Assert.NotNull(ReloadPlan.Of(Options("streaming: false"), Options("streaming: false, jetstream: on")).Refusal);
 
     [Theory]
     [InlineData(Held.Data, Held.EmptyStore, false, null)]

@@ -102,7 +102,8 @@ internal static class RootSchema
 
     private static readonly OptionSchema<ServerOptions> Blocks = new(
         Option.Block<ServerOptions>(Streaming, StreamingSchema.Root, ReadStreaming)
-            .Means("Channels, which NATS Streaming clients use. Names and defaults are those of NATS Streaming, except for `store`."),
+            .Means("Channels, which NATS Streaming clients use. Names and defaults are those of NATS Streaming, except for `store`. "
+                + "`false` in place of the block serves no such clients."),
         Option.Block("bayou", Bayou)
             .Means("Settings that nats-server and NATS Streaming do not have."));
 
@@ -182,6 +183,11 @@ internal static class RootSchema
 
     private static ServerOptions ReadStreaming(ServerOptions options, ConfigEntry entry, SchemaReader reader)
     {
+        if (OptionValue.Typed(entry.Value) is ConfigBoolean value)
+        {
+            return options with { ServesStreaming = value.IsTrue };
+        }
+
         var ignoredBefore = reader.IgnoresUnknown;
         reader.IgnoresUnknown = true;
         options = reader.ReadBlock(StreamingSchema.Root, entry, Streaming, options);
