@@ -34,6 +34,26 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(version == 5 ? 2 : 3, stream.Info.State.Messages);
     }
 
+    [Fact]
+    public async Task A_refused_message_of_qos_2_reaches_a_session_once_although_its_answer_is_lost()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        await CreateAsync(nats, new() { MaxMsgSize = 1000 });
+        using var watcher = await ConnectAsync(server.Port);
+        await watcher.SubscribeAsync(_name, 1);
+        var (hello, first, second) = (Hello.Lasting(5), new string('1', 2000), new string('2', 2000));
+
+        // The same packet id carries a message, its repetition, an equal new message, and another one whose first try has not arrived.
+        foreach (var (payload, isRepeated) in (ValueTuple<string, bool>[])[(first, false), (first, true), (first, false), (second, true)])
+        {
+            using var device = await ConnectAsync(server.Port, hello);
+            await device.SendAsync(device.EncodePublish(_name, payload, qos: 2, id: 1, flags: isRepeated ? 8 : 0));
+            Assert.Equal(0x83, await device.ExpectAckAsync(PubRec, 1));
+        }
+
+        Assert.Equal((first, first, second), (await watcher.TakeAsync(), await watcher.TakeAsync(), await watcher.TakeAsync()));
+    }
+
     [Theory, InlineData(4, 1), InlineData(5, 2)]
     public async Task Messages_wait_for_a_full_stream_in_their_order_and_subscribers_get_them_once(int version, int qos)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Bayou.TestKit;
 using NATS.Net;
 using Xunit;
@@ -25,6 +26,113 @@ public sealed class SharedSubscriptionTests(SharedServer server)
             await publisher.PublishAsync($"{_topic}/1/alarm", $"{number}", qos);
             Assert.Equal(($"{number}", $"{number}"), (await archive.TakeAsync(), await alarms.TakeAsync()));
         }
+    }
+
+    [Theory, InlineData(0), InlineData(1), InlineData(2)]
+    public async Task A_queue_group_with_the_share_name_divides_the_messages_with_the_members(int qos)
+    {
+        const int Count = 40;
+        await using var nats = await server.ConnectNatsAsync();
+        await using var worker = await nats.Connection.SubscribeCoreAsync<string>(_topic, "workers");
+        await nats.PingAsync();
+        using var member = await ConnectAsync(server.Port, 5);
+        await member.SubscribeAsync(Filter, qos);
+        await PublishAsync(Count, qos);
+
+        ConcurrentQueue<string> taken = [];
+        var arrivals = Task.Run(async () =>
+        {
+            while (await member.TakeAsync() is not "end" and var payload)
+            {
+                taken.Enqueue(payload);
+            }
+        });
+        await Eventually.HoldsAsync(() => Task.FromResult(taken.Count + worker.Msgs.Count >= Count));
+        await worker.UnsubscribeAsync();
+        await nats.PingAsync();
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(_topic, "end", qos);
+        await arrivals;
+
+        Assert.InRange(taken.Count, 1, Count - 1);
+        var others = await worker.Msgs.ReadAllAsync().Select(static message => message.Data!).ToListAsync();
+        Assert.Equal(Enumerable.Range(0, Count), taken.Concat(others).Select(int.Parse).Order());
+    }
+
+    [Fact]
+    public async Task A_message_that_the_queue_group_has_got_does_not_wait_for_members_that_are_away()
+    {
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync(Filter, 1);
+        await first.DisconnectAsync();
+        await using var nats = await server.ConnectNatsAsync();
+        await using var worker = await nats.Connection.SubscribeCoreAsync<string>(_topic, "workers");
+        await nats.PingAsync();
+        await PublishAsync(1);
+        Assert.Equal("0", (await worker.Msgs.ReadAsync()).Data);
+        await worker.UnsubscribeAsync();
+        await nats.PingAsync();
+
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(_topic, "waits");
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal("waits", await second.TakeAsync());
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_message_that_a_member_at_a_leaf_gets_does_not_go_to_one_at_the_hub_too()
+    {
+        var leafPort = FreePort.Find();
+        await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };
+        await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\" }} ] }}" };
+        using var far = await ConnectAsync(await hub.GetPortAsync());
+        await far.SubscribeAsync(Filter, 1);
+        await far.SubscribeAsync("probe", 0);
+        using var publisher = await ConnectAsync(await edge.GetPortAsync());
+
+        // Interest travels in order, so the leaf knows the member once it knows the probe.
+        var probe = far.ReceiveAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            await publisher.PublishAsync("probe", "", qos: 0);
+            return probe.IsCompleted;
+        });
+        using var near = await ConnectAsync(edge.Port);
+        await near.SubscribeAsync(Filter, 1);
+        await publisher.PublishAsync(_topic, "near");
+        Assert.Equal("near", await near.TakeAsync());
+        await near.UnsubscribeAsync(Filter);
+        await publisher.PublishAsync(_topic, "far");
+
+        var received = await probe;
+        while (received.Topic == "probe")
+        {
+            received = await far.ReceiveAsync();
+        }
+
+        Assert.Equal("far", received.Payload);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_member_gets_messages_before_the_level_can_be_raised_and_they_wait_for_it_afterwards()
+    {
+        await using var cluster = new ThreeServers();
+        await cluster.StartAsync();
+        (await cluster.ConnectAsync(1, new Hello())).Dispose();
+        await cluster.Servers[2].KillAsync();
+        var hello = Hello.Lasting(5);
+        using var first = await cluster.ConnectAsync(0, hello);
+        await first.SubscribeAsync(Filter, 1);
+        await PublishAsync(1, port: cluster.Ports[0]);
+        Assert.Equal("0", await first.TakeAsync());
+
+        await cluster.StartAgainAsync(2);
+        Assert.Equal(0x98, await first.ExpectEndAsync());
+        using var publisher = await cluster.ConnectAsync(0, new Hello());
+        await publisher.PublishAsync(_topic, "waits");
+        using var second = await cluster.ConnectAsync(1, hello);
+        Assert.Equal("waits", await second.TakeAsync());
     }
 
     /// <summary>v5 4.5.0-1.</summary>

@@ -8,6 +8,7 @@ using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Connections;
 
@@ -80,7 +81,7 @@ internal sealed partial class MqttConnection
         }
 
         long? id = null;
-        if (packet.Qos == 2 && (id = Receive(packet.Id)) is null)
+        if (packet.Qos == 2 && (id = Receive(packet, subject)) is null)
         {
             _acks.Add(new AckPacket(PacketKind.PubRec, packet.Id));
             return ProtocolError.None;
@@ -134,8 +135,9 @@ internal sealed partial class MqttConnection
     }
 
     /// <summary>The id under which a message of QoS 2 is stored; null for a repetition of one that is stored, or on its way.</summary>
-    private long? Receive(ushort packetId)
+    private long? Receive(in PublishPacket packet, ReadOnlySpan<byte> subject)
     {
+        var packetId = packet.Id;
         if (Options.Mqtt.RejectsQos2)
         {
             throw new MqttException(ReasonCode.QosNotSupported, "a message has QoS 2, which reject_qos2_publish forbids");
@@ -146,7 +148,8 @@ internal sealed partial class MqttConnection
             return null;
         }
 
-        var id = _session!.Receive(packetId);
+        uint? checksum = _isVersion5 && _session!.IsPersistent ? Checksum.Crc32C(packet.Payload, seed: Checksum.Crc32C(subject)) : null;
+        var id = _session!.Receive(packetId, checksum, packet.IsDuplicate);
         if (_isVersion5 && _session.ReceivedCount > ReceiveMaximum && id is not null)
         {
             _session.Release(packetId);
@@ -267,7 +270,7 @@ internal sealed partial class MqttConnection
 
         if (qos == 2 && _isVersion5)
         {
-            _session!.Release(_acks[place].Id);
+            _session!.Refuse(_acks[place].Id);
         }
     }
 

@@ -5,7 +5,7 @@ using Bayou.Gateway.Mqtt.Packets;
 namespace Bayou.Gateway.Mqtt.Connections;
 
 /// <summary>
-/// What becomes of a message that a stream does not store. One that can never pass is acknowledged, in version 5 with a reason. One that finds no room is held
+/// Handles messages that a stream does not store. One that can never pass is acknowledged, in version 5 with a reason. One that finds no room is held
 /// back. Only if the stream fails, and may have stored it, the connection ends, so that the client sends the message again. QoS 0 never ends a connection.
 /// </summary>
 internal sealed partial class MqttConnection : IHeldPublisher
@@ -101,7 +101,7 @@ internal sealed partial class MqttConnection : IHeldPublisher
     {
         if (_isVersion5 && ack.Reason >= ReasonCode.UnspecifiedError)
         {
-            _session!.Release(ack.Id);
+            _session!.Refuse(ack.Id);
         }
         else
         {

@@ -22,7 +22,7 @@ internal sealed partial class MqttConnection
 
     /// <summary>Core NATS takes queue groups of one name for one group, whatever their subjects. So the name also stands for the filter.</summary>
     private byte[]? QueueGroupOf(byte[]? shareName, string filter) =>
-        shareName is null || _storesShares != true ? shareName : Encoding.ASCII.GetBytes(SharedSubscription.KeyOf(filter));
+        shareName is null || _storesShares != true ? shareName : SharedSubscription.GroupOf(filter);
 
     /// <summary>Called before shared subscriptions begin.</summary>
     private async Task PrepareSharesAsync() => _storesShares ??= await _account!.Shares.TryRaiseLevelAsync();

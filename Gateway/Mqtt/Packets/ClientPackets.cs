@@ -108,8 +108,8 @@ internal readonly ref struct PublishPacket
 {
     public PublishPacket(int flags, ReadOnlySpan<byte> body, bool isVersion5)
     {
-        (Qos, IsRetained) = ((byte)((flags >> 1) & 3), (flags & 1) != 0);
-        if (Qos == 3 || (Qos == 0 && (flags & 8) != 0))
+        (Qos, IsRetained, IsDuplicate) = ((byte)((flags >> 1) & 3), (flags & 1) != 0, (flags & 8) != 0);
+        if (Qos == 3 || (Qos == 0 && IsDuplicate))
         {
             throw MqttException.Malformed("a PUBLISH has QoS 3, or is a duplicate with QoS 0");
         }
@@ -124,6 +124,8 @@ internal readonly ref struct PublishPacket
     public byte Qos { get; }
 
     public bool IsRetained { get; }
+
+    public bool IsDuplicate { get; }
 
     /// <summary>Empty if an alias names the topic.</summary>
     public ReadOnlySpan<byte> Topic { get; }

@@ -77,10 +77,16 @@ internal sealed class AccountStores : IInternalSubscriber
     {
         var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
         dispatcher.MappedTo = mapped;
+        var isLogged = MqttHeaders.ReadQos(message.Headers) > 0;
+        if (isLogged)
+        {
+            dispatcher.BeginNotingGroups();
+        }
+
         var outcome = Dispatch(dispatcher, message);
+        var served = dispatcher.EndNotingGroups();
         dispatcher.MappedTo = null;
         var subject = mapped is null ? message.Subject : mapped.WrittenSpan;
-        var isLogged = MqttHeaders.ReadQos(message.Headers) > 0;
         if (!(isLogged || retains) || !MayStore(subject))
         {
             return outcome;
@@ -93,7 +99,14 @@ internal sealed class AccountStores : IInternalSubscriber
             Retained.Add(sender, subject, message, fence);
         }
 
-        if (isLogged)
+        if (served is not null)
+        {
+            // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
+            var ordinary = served.Where(static group => !ShareGroups.IsShare(group));
+            AddToLog(sender, subject, message with { Headers = ServedGroups.Add(message.Headers, ordinary) }, id);
+            Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served) });
+        }
+        else if (isLogged)
         {
             AddToLog(sender, subject, message, id);
             Relay(dispatcher, subject, message);

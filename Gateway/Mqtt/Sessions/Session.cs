@@ -11,6 +11,9 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// </summary>
 internal sealed partial class Session : IDisposable
 {
+    /// <summary>Most refused messages of QoS 2 whose repetition is recognised: as many as a client may have open.</summary>
+    private const int MaxRefusals = 1024;
+
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
@@ -19,6 +22,9 @@ internal sealed partial class Session : IDisposable
     private readonly Action<Exception> _fail;
     private readonly SharedCall<bool> _save;
     private readonly Dictionary<ushort, long> _received;
+
+    /// <summary>See <see cref="SessionRecord.Attempts"/>. The oldest comes first.</summary>
+    private readonly OrderedDictionary<ushort, AttemptRecord> _attempts;
 
     /// <summary>The version of the record when this connection claimed it.</summary>
     private readonly ulong _epoch;
@@ -42,7 +48,7 @@ internal sealed partial class Session : IDisposable
     {
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
-        (IsPersistent, _epoch) = (_record.Expiry > 0, stored.Version);
+        (IsPersistent, _epoch, _attempts) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []));
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -90,18 +96,45 @@ internal sealed partial class Session : IDisposable
 
     /// <summary>
     /// Notes a message of QoS 2 from the client. Returns null if the session has stored it already; otherwise the id under which it is to be stored, which
-    /// is the same as on an earlier try that a crash has left in doubt.
+    /// is the same as on an earlier try that a crash has left in doubt, or whose refusal the client has missed.
     /// </summary>
-    public long? Receive(ushort packetId)
+    /// <param name="packetId">Its packet id.</param>
+    /// <param name="checksum">See <see cref="AttemptRecord.Checksum"/>; null if no refusal can free the packet id.</param>
+    /// <param name="isDuplicate">Whether the client says that it has sent the message before.</param>
+    public long? Receive(ushort packetId, uint? checksum, bool isDuplicate)
     {
         lock (_gate)
         {
-            if (_received.TryGetValue(packetId, out var known))
+            var former = _attempts.GetValueOrDefault(packetId);
+            var isSame = former.Id != 0 && former.Checksum == checksum;
+
+            // A crash can keep a packet id in doubt although its refusal has reached the client, which then uses it for another message.
+            if (_received.TryGetValue(packetId, out var known) && (known == 0 || known != former.Id || isSame))
             {
                 return known == 0 ? null : known;
             }
 
-            return _received[packetId] = Chance.Random.NextInt64(1, long.MaxValue);
+            var id = isSame && isDuplicate ? former.Id : Chance.Random.NextInt64(1, long.MaxValue);
+            _attempts.Remove(packetId);
+            if (checksum is not null)
+            {
+                _attempts[packetId] = new AttemptRecord(id, checksum.Value);
+            }
+
+            return _received[packetId] = id;
+        }
+    }
+
+    /// <summary>Frees the packet id of a message that a stream has refused. Others have stored it, so its id is kept in case the answer is lost.</summary>
+    public void Refuse(ushort packetId)
+    {
+        lock (_gate)
+        {
+            _received.Remove(packetId);
+            if (_attempts.Count > _received.Count + MaxRefusals)
+            {
+                _attempts.Remove(_attempts.Keys.First(id => !_received.ContainsKey(id)));
+            }
         }
     }
 
@@ -113,6 +146,7 @@ internal sealed partial class Session : IDisposable
             if (_received.ContainsKey(packetId))
             {
                 _received[packetId] = 0;
+                _attempts.Remove(packetId);
                 SaveSoon();
             }
         }
@@ -123,6 +157,7 @@ internal sealed partial class Session : IDisposable
     {
         lock (_gate)
         {
+            _attempts.Remove(packetId);
             return _received.Remove(packetId);
         }
     }
@@ -212,6 +247,7 @@ internal sealed partial class Session : IDisposable
             Sent = [.. _inFlight.Values.Where(static one => one.Member is null).OrderBy(static one => one.Order).Select(static one => one.Record)],
             LastId = _lastId,
             Received = _received.Count == 0 ? null : new(_received),
+            Attempts = _attempts.Count == 0 ? null : new(_attempts),
         });
     }
 

@@ -3,6 +3,7 @@ using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
 
@@ -27,6 +28,10 @@ internal sealed partial class SharedSubscription : ILogReader
     private readonly ILogger _logger;
     private readonly string _filter;
     private readonly string[] _patterns;
+
+    /// <summary>The share name, and its own queue group. A message that one of these groups has got is not dealt.</summary>
+    private readonly byte[] _name, _group;
+
     private readonly SharedCall<bool> _update;
 
     /// <summary>The servers whose writes have failed. Without a pause for them, the server nearest to the stream would always win.</summary>
@@ -48,9 +53,12 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>The messages that were read last, which the members here mostly want next.</summary>
     private volatile StoredMessage[] _page = [];
 
-    public SharedSubscription(string filter, SharedSubscriptions all, AccountStores stores, ILogger logger) =>
-        (_filter, _all, _stores, _logger, Key, _patterns, _update) =
-        (filter, all, stores, logger, KeyOf(filter), TopicFilter.Parse(filter)!.Patterns, new(UpdateAsync));
+    public SharedSubscription(string filter, SharedSubscriptions all, AccountStores stores, ILogger logger)
+    {
+        var parsed = TopicFilter.Parse(filter)!;
+        (_filter, _all, _stores, _logger, _update) = (filter, all, stores, logger, new(UpdateAsync));
+        (Key, _patterns, _name, _group) = (KeyOf(filter), parsed.Patterns, Encoding.UTF8.GetBytes(parsed.Group!), GroupOf(filter));
+    }
 
     public string Key { get; }
 
@@ -62,6 +70,9 @@ internal sealed partial class SharedSubscription : ILogReader
 
     /// <summary>The key of the record, which no client id has.</summary>
     public static string KeyOf(string filter) => "share-" + SessionStore.KeyOf(filter);
+
+    /// <summary>The queue group through which the members get the messages that are not in the log.</summary>
+    public static byte[] GroupOf(string filter) => ShareGroups.NameOf(KeyOf(filter), TopicFilter.Parse(filter)!.Group!);
 
     /// <summary>Completes when all that the members here have done is stored.</summary>
     public Task SaveAsync() => _update.CallAsync();
@@ -259,7 +270,8 @@ internal sealed partial class SharedSubscription : ILogReader
         {
             // A scan for a filter that begins with a wildcard also finds the topics with "$", which MQTT keeps from it.
             var skipsDollar = SubjectRules.BeginsWithWildcard(Encoding.UTF8.GetBytes(_patterns[0]));
-            draft.Deal((await ReadUndealtAsync(draft)).Select(message => (message.Sequence, !(skipsDollar && message.Subject.StartsWith('$')))));
+            draft.Deal((await ReadUndealtAsync(draft)).Select(message =>
+                (message.Sequence, !(skipsDollar && message.Subject.StartsWith('$')) && !ServedGroups.HasEither(message.Headers, _name, _group))));
         }
 
         if (!draft.MustBeStored && !(isDue && draft.HasProgress))

@@ -44,6 +44,9 @@ internal sealed record SessionRecord
     /// </summary>
     public Dictionary<ushort, long>? Received { get; init; }
 
+    /// <summary>The messages of QoS 2 of a client of version 5 that are in doubt or were refused, by their packet ids.</summary>
+    public Dictionary<ushort, AttemptRecord>? Attempts { get; init; }
+
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
 
@@ -115,6 +118,11 @@ internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Q
     /// <summary>Whether a message of the log was sent with the retain flag. The subscription that asked for this may have ended before a repetition.</summary>
     public bool ShowsRetain { get; init; }
 }
+
+/// <summary>A client's message of QoS 2 that some streams may have stored, and that may come again.</summary>
+/// <param name="Id">The id under which they have stored it.</param>
+/// <param name="Checksum">The checksum of its subject and payload, which tells it from another message with the same packet id.</param>
+internal readonly record struct AttemptRecord(long Id, uint Checksum);
 
 /// <summary>A will, ready to be published.</summary>
 /// <param name="Subject">Its subject.</param>

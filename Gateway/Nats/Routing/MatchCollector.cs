@@ -112,7 +112,7 @@ internal sealed class MatchCollector
         QueueGroupMatch[] groups = [.. _queueGroups.Select(group => new QueueGroupMatch(
             group.Key, [.. group.Value.Members], [.. group.Value.Remotes], group.Value.Members.Exists(IsExact) || group.Value.Remotes.Exists(IsExact)))];
         var way = _internals.Find(static own => own.Forwarder is ReplyWay);
-        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited, [.. _shadows], way)
+        return new MatchResult(_subject, [.. _plain], ShareGroups.Link(groups), [.. _internals], [.. _peers], _hasSubscriber, _isAwaited, [.. _shadows], way)
         {
             Since = _since,
             OpenBytes = isOpen ? _openBytes : 0,

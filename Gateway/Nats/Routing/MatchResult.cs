@@ -139,4 +139,10 @@ internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members,
 
     /// <summary>Number of members that are clients of other servers of the cluster.</summary>
     public long ClusterWeight { get; } = remotes.Sum(static remote => remote is { Origin: null, Peer: not ClusterPeer } ? (long)remote.Weight : 0);
+
+    /// <summary>Number of members in this cluster.</summary>
+    public long Weight => Members.Length + ClusterWeight;
+
+    /// <summary>The groups with which this one divides its messages; null for none. Only <see cref="ShareGroups.Link"/> sets it.</summary>
+    public QueueGroupMatch[]? Rivals { get; set; }
 }

@@ -108,6 +108,7 @@ internal sealed partial class MessageDispatcher
             return default;
         }
 
+        next._noting = _noting;
         return message.IsImported || message.Publisher is not LeafPeer leaf ? next.Continue(message.As(subject), Trace)
             : Trace is { } trace ? next.DispatchTraced(message.As(subject), trace, new MappedLeafSource(leaf))
             : next.Dispatch<MappedLeafSource, Untraced>(message.As(subject), new MappedLeafSource(leaf));

@@ -13,14 +13,17 @@ internal sealed partial class MessageDispatcher
         group.ClusterWeight == 0 || NextRandom() % (ulong)(group.Members.Length + group.ClusterWeight) < (ulong)group.Members.Length;
 
     /// <summary>Leaves a queue group to another server: one with members in this cluster, else one that leads to a leaf, else the nearest cluster.</summary>
-    private void ChooseRemote<TSource>(QueueGroupMatch group, TSource source, bool isImported)
+    private bool TryChooseRemote<TSource>(QueueGroupMatch group, TSource source, bool isImported)
         where TSource : struct, IMessageSource, allows ref struct
     {
         if ((Draw(group.Remotes, source, isImported, isBeyondLeaf: false) ?? Draw(group.Remotes, source, isImported, isBeyondLeaf: true)
             ?? FindNearest(group.Remotes, source)) is { } chosen)
         {
             _targets.Add(chosen.Peer.Target, chosen.Import, group.Name);
+            return true;
         }
+
+        return false;
     }
 
     /// <summary>Draws among the members that the message can reach, by weight. One pass, since weights may change at any time.</summary>

@@ -92,20 +92,22 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             Deliver<TTracing>(subscription, message, plainSizeDigits, ref tally);
         }
 
+        QueueGroupMatch? winner = null;
         foreach (var group in match.QueueGroups)
         {
-            if (!source.Reaches(group))
+            if (!source.Reaches(group) || (group.Rivals is not null && GivesWay(group, winner, source)))
             {
                 continue;
             }
 
-            if (group.Remotes.Length == 0 || !source.LeavesServer)
+            var isServed = group.Remotes.Length == 0 || !source.LeavesServer
+                ? DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally)
+                : ((!source.ReachesRoutes || DrawsLocalMember(group)) && DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally))
+                    || TryChooseRemote(group, source, message.IsImported);
+            if (isServed)
             {
-                DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally);
-            }
-            else if ((source.ReachesRoutes && !DrawsLocalMember(group)) || !DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally))
-            {
-                ChooseRemote(group, source, message.IsImported);
+                winner = group;
+                _noting?.NoteServed(group);
             }
         }
 
