@@ -15,7 +15,7 @@ public sealed partial class StreamFeeds(
 {
     private readonly FeedServices _services = new(host, grains, [.. protocols], remote, time, logger);
 
-    /// <summary>The streams that have had a mirror or source since this server started. One that has lost its last may still have consumers to delete.</summary>
+    /// <summary>The streams that have had an origin since this server started. One that has lost its last may still have consumers to delete.</summary>
     private readonly HashSet<string> _copiers = new(StringComparer.Ordinal);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

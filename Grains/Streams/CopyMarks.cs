@@ -21,7 +21,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 
-    /// <summary>For an external origin: the sequence of the first message that was offered to the copy; 0 before that. A start option leaves earlier ones.</summary>
+    /// <summary>For an external origin: the first sequence that was offered to the copy; 0 before that. A start option leaves earlier ones.</summary>
     public ulong First { get; init; }
 
     public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);

@@ -35,7 +35,7 @@ internal sealed class ConsumerRemoval(RemoteApi api, OriginConsumer consumer)
         return true;
     }
 
-    /// <summary>Null without an answer, since the request need not be permitted. A stream that is gone counts as one with limits: neither keeps messages.</summary>
+    /// <summary>Null without an answer, since the request may be denied. A stream that is gone counts as one with limits: neither keeps messages.</summary>
     private async Task<RetentionPolicy?> FindRetentionAsync(CancellationToken end)
     {
         try

@@ -30,7 +30,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
 
     private string KeepingName => CopyConsumerNames.Keeping(_name);
 
-    /// <summary>Begins a session that brings every message behind a position. The first arguments are those of <see cref="IExternalReader.ReadAsync"/>.</summary>
+    /// <summary>Begins a session that brings every message behind a position; see <see cref="IExternalReader.ReadAsync"/>.</summary>
     /// <param name="after">The position.</param>
     /// <param name="since">The time to begin at.</param>
     /// <param name="newest">The newest time that was copied.</param>

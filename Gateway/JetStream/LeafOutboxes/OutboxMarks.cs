@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
-/// <summary>The forwarder's notes in the log of an outbox. They are kept among the positions of sources, where versions that do not use them keep them too.</summary>
+/// <summary>The forwarder's notes in the log of an outbox. They are kept among the positions of sources, which older versions preserve.</summary>
 /// <param name="AsideTo">The messages up to this sequence that are still in the outbox are set aside.</param>
 /// <param name="Offered">The one of them that is being sent again; 0 for none.</param>
 internal readonly record struct OutboxMarks(ulong AsideTo, ulong Offered)
