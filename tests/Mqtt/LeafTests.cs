@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -37,6 +38,36 @@ public sealed class LeafTests
         await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\" }} ] }}" };
 
         await AssertEachMessageOnceAsync(hubPort: await hub.GetPortAsync(), edgePort: await edge.GetPortAsync());
+    }
+
+    [Fact]
+    public async Task A_session_at_the_hub_gets_the_messages_that_have_waited_in_an_outbox()
+    {
+        var leafPort = FreePort.Find();
+        await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };
+        await using var truck = new MqttServer
+        {
+            More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\", forward {{ subjects: \"trips.>\" }} }} ] }}",
+        };
+        using var display = await ConnectAsync(await hub.GetPortAsync(), Hello.Lasting());
+        await display.SubscribeAsync([("trips/#", 1)]);
+        await (await truck.GetAsync()).WaitForLogAsync("forwarded to");
+        using var device = await ConnectAsync(await truck.GetPortAsync());
+        string[] readings = ["first", "second", "third"];
+        foreach (var reading in readings)
+        {
+            await device.PublishAsync("trips/7", reading);
+        }
+
+        // The outbox keeps the readings until the hub has a stream for them.
+        await using var nats = await NatsConnection.ConnectAsync((await hub.GetAsync()).Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.TRIPS", """{"name":"TRIPS","subjects":["trips.>"]}""");
+
+        foreach (var reading in readings)
+        {
+            var message = await display.ReceiveAsync();
+            Assert.Equal((reading, 1), (message.Payload, message.Qos));
+        }
     }
 
     [Theory]

@@ -75,7 +75,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             var stored = waiting.Take(outcome.Count).Where(message => _acks.IsStored(message.Sequence));
             if (!await TrySendMqttCopiesAsync(hub, stored, end))
             {
-                outcome = new Outcome(0, "the connection has ended before its copy for MQTT sessions");
+                outcome = new Outcome(0, "the connection has not carried its copy for MQTT sessions");
             }
 
             if (outcome.Count > 0)
@@ -246,7 +246,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// </summary>
     private async Task<bool> TrySendMqttCopiesAsync(HubConnection hub, IEnumerable<StoredMessage> stored, CancellationToken end)
     {
-        var isSent = false;
+        var obstacles = new HashSet<HubObstacle>();
         foreach (var message in stored)
         {
             // Sessions take a republished message as it comes.
@@ -254,18 +254,18 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             {
                 byte[] subject = [.. SubjectRules.MqttCopyPrefix, .. message.EncodeSubject()];
                 var headers = ForwardedId.AddToCopy(outbox.Created, message);
-                isSent |= hub.Send(new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload }) == HubObstacle.None;
+                obstacles.Add(hub.Send(new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload }));
             }
         }
 
-        if (!isSent)
+        if (obstacles.Contains(HubObstacle.None))
         {
-            return true;
+            hub.Flush();
+            await hub.SettleAsync().WaitAsync(end);
         }
 
-        hub.Flush();
-        await hub.SettleAsync().WaitAsync(end);
-        return hub.IsOurs;
+        // A connection that has ended has no interests, so it looks like a hub that wants no copies.
+        return obstacles.Count == 0 || (hub.IsOurs && !obstacles.Contains(HubObstacle.Congested));
     }
 
     /// <summary>If the hub takes none of the forwarded subjects, no message could pass in place of this one, so all keep their order.</summary>
