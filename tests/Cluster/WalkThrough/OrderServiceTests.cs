@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Bayou.ClusterTests.Hosting;
@@ -8,10 +11,11 @@ using Xunit;
 
 namespace Bayou.ClusterTests.WalkThrough;
 
-/// <summary>The programs and commands of the manual's order service, on three servers of which the stream's leader is killed.</summary>
+/// <summary>The programs and commands of the manual's order service, on three servers that are killed, restarted and restored.</summary>
 public sealed class OrderServiceTests
 {
     private static readonly string Page = File.ReadAllText(Path.Combine(Sources.Folder, "../../docs/programs/order-service.md"));
+    private static readonly string[] Steps = ["placed", "paid", "shipped"];
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -77,6 +81,120 @@ public sealed class OrderServiceTests
                 done.AddRange(line.EndsWith("done", StringComparison.Ordinal) ? [line] : []);
             }
         }
+    }
+
+    /// <summary>
+    /// A server stops only when the acks so far are in the log. The program does not wait for its acks to be confirmed, so one that is on its way to a stopping
+    /// server may be lost, and its step would rightly come again.
+    /// </summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Steps_are_done_once_and_in_order_through_full_letters_restarts_a_restore_and_a_resend()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var cluster = await ServerCluster.StartAsync(directory.Path, static node => node with { More = "jetstream: enabled" });
+        var servers = string.Join(',', cluster.Nodes.Select(static node => node.Endpoint));
+        var (output, done, orders) = (Channel.CreateUnbounded<string>(), new List<string>(), 20);
+
+        await RunAsync("csharp", [servers, "EUR"], output.Writer, async () =>
+        {
+            await FinishAsync(left: 2);
+            await WaitForLettersAsync(stored: 1, unstored: 0);
+            await LimitLettersAsync(""" "max_msgs":1,"discard":"new" """);
+            await OrderAsync("CHF");
+            await FinishAsync(left: 4);
+            await WaitForLettersAsync(stored: 1, unstored: 1);
+            foreach (var node in cluster.Nodes)
+            {
+                Assert.Equal(0, await node.StopAsync());
+                await OrderAsync("EUR", "EUR", "EUR", "EUR", "EUR");
+                await FinishAsync(left: 4);
+                await cluster.RestoreAsync();
+            }
+        });
+
+        await AnyServer().AdministerAsync($"backup {directory.File("backup")}");
+        await ReplaceDataAsync(cluster, directory.File("backup"));
+        await WaitForLettersAsync(stored: 1, unstored: 1);
+        await LimitLettersAsync(""" "max_msgs":-1,"discard":"old" """);
+        await WaitForLettersAsync(stored: 2, unstored: 0);
+
+        await RunAsync("csharp", [servers, "EUR", "CHF"], output.Writer, async () =>
+        {
+            Assert.StartsWith("Sent 2 dead letters again", await AnyServer().AdministerAsync(CommandOf("resend")), StringComparison.Ordinal);
+            await FinishAsync(left: 0);
+            await WaitForMessagesAsync("DEAD", 0);
+        });
+
+        Assert.False(output.Reader.TryRead(out var more), more);
+        Assert.All(Enumerable.Range(1, orders), order => Assert.Equal(
+            Steps.Select(step => $"orders.{order}.{step} done"), done.Where(line => line.StartsWith($"orders.{order}.", StringComparison.Ordinal))));
+
+        ServerProcess AnyServer() => cluster.Running.First().Process;
+
+        async Task OrderAsync(params string[] currencies)
+        {
+            await using var nats = await ServerCluster.ConnectAsync(cluster.Running);
+            foreach (var currency in currencies)
+            {
+                orders++;
+                foreach (var step in Steps)
+                {
+                    var payload = Encoding.UTF8.GetBytes($$"""{"currency":"{{(step == "paid" ? currency : "EUR")}}"}""");
+                    Assert.DoesNotContain("error", (await nats.RequestAsync($"orders.{orders}.{step}", payload)).Text, StringComparison.Ordinal);
+                }
+            }
+        }
+
+        // Waits until all steps are done and acknowledged but so many, which belong to the orders in CHF.
+        async Task FinishAsync(int left)
+        {
+            while (done.Distinct(StringComparer.Ordinal).Count() < (orders * Steps.Length) - left)
+            {
+                var line = await output.Reader.ReadAsync(Cancellation).AsTask().WaitAsync(Timeouts.Long, Cancellation);
+                Assert.Matches(@"^orders\.(\d+\.\w+ done|(7|21)\.paid failed: CHF)$", line);
+                done.AddRange(line.EndsWith("done", StringComparison.Ordinal) ? [line] : []);
+            }
+
+            await WaitForMessagesAsync("ORDERS", left);
+        }
+
+        Task WaitForMessagesAsync(string stream, int count) => AnyServer().WaitForPageAsync(
+            $"/bayou/stream?stream={stream}", page => page.GetProperty("info").GetProperty("state").GetProperty("messages").GetInt32() == count);
+
+        async Task WaitForLettersAsync(int stored, int unstored)
+        {
+            await WaitForMessagesAsync("DEAD", stored);
+            await AnyServer().WaitForPageAsync("/bayou/consumer?stream=ORDERS&consumer=shop", page => CountUnstored(page) == unstored);
+        }
+
+        async Task LimitLettersAsync(string limits)
+        {
+            await using var nats = await ServerCluster.ConnectAsync(cluster.Running);
+            var config = JsonNode.Parse((await nats.AskJetStreamAsync("STREAM.INFO.DEAD")).GetProperty("config").GetRawText())!;
+            foreach (var (name, value) in JsonNode.Parse($"{{{limits}}}")!.AsObject())
+            {
+                config[name] = value!.DeepClone();
+            }
+
+            await nats.AskJetStreamAsync("STREAM.UPDATE.DEAD", config.ToJsonString());
+        }
+    }
+
+    private static int CountUnstored(JsonElement page) => page.GetProperty("info").GetProperty("dead_letters").GetProperty("num_unstored").GetInt32();
+
+    /// <summary>Restores a cluster as the manual says: into the first server, from which the others copy.</summary>
+    private static async Task ReplaceDataAsync(ServerCluster cluster, string backup)
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            await node.KillAsync();
+            Directory.Delete(node.DataDirectory, recursive: true);
+        }
+
+        var file = cluster.Nodes[0].ConfigurationFile;
+        await Programs.RunAsync([ServerProgram.Path, "restore", "--from", backup, "-c", file], Path.GetDirectoryName(file));
+        await cluster.RestoreAsync();
     }
 
     private static string CodeOf(string language) => Page.Split($"```{language}\n")[1].Split("```")[0];
