@@ -214,10 +214,12 @@ internal sealed partial class JetStreamApi
         {
             NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
             Hops = hops,
-
-            // A pull needs no rights, and is too frequent for the cost.
-            Rights = message.Subject[prefixLength..].StartsWith("CONSUMER.MSG.NEXT."u8) ? null : WriteRights.Of(message, _account),
+            Rights = ReadsMessages(message.Subject[prefixLength..]) ? null : WriteRights.Of(message, _account),
         };
+
+        // Pulls and gets need no rights, and are too frequent for the cost of finding them.
+        static bool ReadsMessages(ReadOnlySpan<byte> request) =>
+            request.StartsWith("CONSUMER.MSG.NEXT."u8) || request.StartsWith("DIRECT.GET."u8) || request.StartsWith("STREAM.MSG.GET."u8);
     }
 
     /// <summary>Describes a client for this account. Of a client of another account it tells only that account.</summary>
