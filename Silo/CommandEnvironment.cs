@@ -21,6 +21,9 @@ internal sealed record CommandEnvironment
     /// <summary>Whether Ctrl+C and SIGTERM cancel the command.</summary>
     public bool HeedsSignals { get; init; }
 
+    /// <summary>Reads the answer to a question; null where no person has typed the command, and nothing is asked.</summary>
+    public Func<CancellationToken, Task<string?>>? ReadTypedLine { get; init; }
+
     /// <summary>Wraps a stream that other work fills, for a reader that blocks until there are bytes.</summary>
     public Func<Stream, Stream> ForBlockingReads { get; init; } = static stream => stream;
 

@@ -17,7 +17,8 @@ args = args switch
 
 if (AdminCommand.Handles(args))
 {
-    return await AdminCommand.RunAsync(args, Console.Out, Console.Error);
+    var outside = CommandEnvironment.OfProcess() with { ReadTypedLine = Terminal.IsInteractive ? Terminal.ReadLineAsync : null };
+    return await AdminCommand.RunAsync(args, Console.Out, Console.Error, outside);
 }
 
 var environment = ConfigurationEnvironment.OfProcess() with { Databases = PostgresDriver.Instance };

@@ -19,6 +19,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Records.Jobs;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream;
@@ -52,7 +53,8 @@ public sealed class JetStreamGateway : IDisposable
     internal JetStreamGateway(
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
         StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
-        CurrentSettings settings, IServerReplicas? replicas, SuperClusterMesh? mesh = null)
+        CurrentSettings settings, IServerReplicas? replicas, SuperClusterMesh? mesh = null,
+        StandingJobs? standing = null)
     {
         var encryption = Encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
         var stored = new StoredMessages(encryption, logger);
@@ -75,6 +77,7 @@ public sealed class JetStreamGateway : IDisposable
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System)
         {
             RequestTimeout = streaming.RequestTimeout,
+            Streams = { Standing = standing },
         };
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;

@@ -42,7 +42,8 @@ public static class JetStreamServices
             provider.GetService<PayloadCipher>(),
             provider.GetRequiredService<CurrentSettings>(),
             provider.GetService<IServerReplicas>(),
-            provider.GetService<SuperClusterMesh>()))
+            provider.GetService<SuperClusterMesh>(),
+            provider.GetService<StandingJobs>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().RemoteStreams)

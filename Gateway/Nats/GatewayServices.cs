@@ -167,7 +167,10 @@ public static class GatewayServices
     {
         services.TryAddSingleton<LeafDescription>();
         services.TryAddSingleton<LeafRegistry>();
-        services.TryAddSingleton(static provider => new HubConnections(provider.GetRequiredService<LeafRegistry>()));
+        services.TryAddSingleton(static provider => new HubConnections(provider.GetRequiredService<LeafRegistry>())
+        {
+            ListDialers = () => provider.GetRequiredService<LeafServer>().Dialers,
+        });
         services.TryAddSingleton<LeafServices>();
         services.TryAddSingleton<LeafAcceptor>();
         services.TryAddSingleton<LeafConnectionHandler>();

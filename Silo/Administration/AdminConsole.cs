@@ -17,7 +17,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     private readonly Option<string?> _server = new("--server", "-s")
     {
         Description = "Server: its client port, such as nats://user:password@host:4222, or its monitoring port, such as http://user:password@host:8222. "
-            + $"Default: NATS_URL in the environment, then the context, then {DefaultServer}",
+            + $"Default: NATS_URL in the environment, then the context, then {DefaultServer}, then {NatsLogin.DefaultUrl}",
         HelpName = "url",
         Recursive = true,
     };
@@ -29,6 +29,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         CustomParser = OptionValues.Timeout,
         Recursive = true,
     };
+    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask first at a terminal" };
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Show what would be done, and change nothing" };
 
@@ -60,7 +61,14 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         var (named, timeout) = (parse.GetValue(_server), parse.GetValue(_timeout) ?? usualTimeout);
         try
         {
-            named ??= _login.IsChosen(parse) ? null : DefaultServer;
+            if (named is null && !_login.IsChosen(parse))
+            {
+                var local = new LocalConnection(
+                    new MonitoringPortConnection(new Uri(DefaultServer), outside.CreateHttpHandler()),
+                    () => new ClientPortConnection(_login.Read(parse, NatsLogin.DefaultUrl, timeout)));
+                return new AdminClient(local, timeout, outside.Time);
+            }
+
             IAdminConnection connection = named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
                 ? new MonitoringPortConnection(new Uri(named), outside.CreateHttpHandler())
                 : new ClientPortConnection(_login.Read(parse, named, timeout));
@@ -87,6 +95,30 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     {
         command.Options.Add(DryRun);
         command.SetAction((parse, cancellation) => ActAsync(parse, action, body(parse), cancellation));
+        return command;
+    }
+
+    /// <summary>Like <see cref="Act"/>, for an action that deletes data. At a terminal it shows the dry run, and asks before it goes on.</summary>
+    public Command Delete<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body)
+        where TBody : ActionBody
+    {
+        command.Options.Add(DryRun);
+        command.Options.Add(_yes);
+        command.SetAction(async (parse, cancellation) =>
+        {
+            var request = body(parse);
+            if (outside.ReadTypedLine is { } readLine && !parse.GetValue(_yes) && !parse.GetValue(DryRun))
+            {
+                var exitCode = await RunAsync(parse, "Failed", async client =>
+                    await ConfirmAsync(await client.AskAsync(action, request with { DryRun = true }, cancellation), readLine, cancellation));
+                if (exitCode != AdminExitCode.Done)
+                {
+                    return exitCode;
+                }
+            }
+
+            return await ActAsync(parse, action, request, cancellation);
+        });
         return command;
     }
 
@@ -157,6 +189,23 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
             await errors.WriteLineAsync($"{failure}: {exception.Message}");
             return AdminExitCode.Refused;
         }
+    }
+
+    private async Task<int> ConfirmAsync(AdminAnswer dryRun, Func<CancellationToken, Task<string?>> readLine, CancellationToken cancellation)
+    {
+        if (!dryRun.IsSuccess)
+        {
+            throw new ErrorAnswerException(dryRun);
+        }
+
+        await errors.WriteAsync($"{AdminTables.Action(dryRun.Content)}Do it? [y/N] ");
+        if ((await readLine(cancellation))?.Trim().ToUpperInvariant() is "Y" or "YES")
+        {
+            return AdminExitCode.Done;
+        }
+
+        await errors.WriteLineAsync("Nothing is changed.");
+        return AdminExitCode.Refused;
     }
 
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>

@@ -27,8 +27,20 @@ internal static class AdminTables
         var counts = cluster.GetProperty("groups");
         return $"{table}\n{Text(counts, "total")} groups: {Text(counts, "without_quorum")} without quorum, {Text(counts, "without_leader")} without leader, "
             + $"{Text(counts, "under_replicated")} under-replicated, {Text(counts, "moving")} moving, {Text(counts, "damaged")} damaged\n"
-            + Stopped(counts) + Zones(cluster) + Disks(cluster) + Unanswered(cluster);
+            + Stopped(counts) + Hints(counts) + Troubles(cluster) + Zones(cluster) + Disks(cluster) + Unanswered(cluster);
     }
+
+    private static string Hints(JsonElement counts)
+    {
+        (string Count, string State)[] states = [("without_quorum", "no_quorum"), ("under_replicated", "under_replicated"), ("damaged", "damaged")];
+        return string.Concat(states.Where(state => counts.GetProperty(state.Count).GetInt32() > 0)
+            .Select(static state => $"See \"bayou cluster groups --state {state.State}\" for these groups and their servers\n"));
+    }
+
+    private static string Troubles(JsonElement cluster) => cluster.TryGetProperty("troubles", out var troubles)
+        ? $"\nOn {Text(cluster, "node_id")}:\n"
+            + string.Concat(troubles.EnumerateArray().Select(static trouble => $"- {Text(trouble, "problem")}\n  To do: {Text(trouble, "advice")}\n"))
+        : "";
 
     private static string Zones(JsonElement cluster)
     {

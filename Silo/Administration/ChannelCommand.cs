@@ -98,13 +98,13 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     {
         var before = new Option<ulong?>("--before") { Description = "Only messages below this sequence", CustomParser = OptionValues.Number };
         var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = OptionValues.Number };
-        return console.Act(
+        return console.Delete(
             new Command("purge", "Remove messages of a channel (default: all)") { _channel, before, keep },
             Operations.PurgeChannel,
             parse => new() { Channel = ChannelOf(parse), Before = parse.GetValue(before), Keep = parse.GetValue(keep) });
     }
 
-    private Command Delete() => console.Act(
+    private Command Delete() => console.Delete(
         new Command("delete", "Delete a channel with its messages and durables") { _channel, _force },
         Operations.DeleteChannel,
         parse => new() { Channel = ChannelOf(parse), Force = parse.GetValue(_force) });
@@ -113,13 +113,13 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     {
         var sequence =
             new Argument<ulong>("sequence") { Description = "Sequence of the message", CustomParser = static argument => OptionValues.Number(argument) ?? 0 };
-        return console.Act(
+        return console.Delete(
             new Command("delete-message", "Delete one message") { _channel, sequence },
             Operations.DeleteMessage,
             parse => new() { Channel = ChannelOf(parse), Sequence = parse.GetValue(sequence) });
     }
 
-    private Command DeleteDurable() => console.Act(
+    private Command DeleteDurable() => console.Delete(
         new Command("delete-durable", "Delete a durable or a durable queue group") { _channel, _durable, _client, _group, _force },
         Operations.DeleteDurable,
         parse => new()

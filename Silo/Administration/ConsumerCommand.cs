@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
@@ -20,6 +21,11 @@ internal sealed class ConsumerCommand(AdminConsole console)
         .Number("--max-pending", "max_ack_pending", "Number of messages without an ack at which delivery stops; -1 for no limit")
         .Text("--target", "deliver_subject", "Subject to push messages to (default: clients pull)")
         .Text("--description", "description", "A text for people");
+    private readonly (Option<string?> Option, string Key)[] _metadata =
+    [
+        (new("--order-by") { Description = "Deliver in order for each key: subject, tokens:2, header:Name, json:path, or off" }, "bayou.order_by"),
+        (new("--dead-letters") { Description = "Stream that gets the messages which are given up", HelpName = "stream" }, "bayou.dead_letters"),
+    ];
 
     public Command Create()
     {
@@ -38,18 +44,63 @@ internal sealed class ConsumerCommand(AdminConsole console)
                 Operations.ShowConsumer,
                 parse => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse) },
                 StreamTables.Consumer),
-            console.Act(_config.AddTo(Define("add", "create", "Create a durable consumer")), Operations.CreateConsumer, Configured),
-            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateConsumer, Configured),
+            Configure(Define("add", "create", "Create a durable consumer"), Operations.CreateConsumer),
+            Configure(Define("edit", "update", "Change the settings that are named"), Operations.UpdateConsumer),
             console.Act(pause, Operations.PauseConsumer, parse => Paused(parse, parse.GetValue(until))),
             console.Act(Define("resume", alias: null, "End a pause"), Operations.PauseConsumer, parse => Paused(parse, until: null)),
             DeadLetters(),
             Settle("resend", Operations.ResendDeadLetters, "Send dead letters again to this consumer, and to no other"),
             Settle("drop", Operations.DropDeadLetters, "Delete dead letters, and let their keys go on"),
-            console.Act(
+            console.Delete(
                 Define("delete", "rm", "Delete a consumer with its position"),
                 Operations.DeleteConsumer,
                 parse => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse) }),
         });
+    }
+
+    private Command Configure(Command command, Operation<ConsumerConfigRequest> action)
+    {
+        Array.ForEach(_metadata, entry => command.Options.Add(entry.Option));
+        _config.AddTo(command).Options.Add(console.DryRun);
+        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => ConfigureAsync(client, parse, cancellation), AdminTables.Action));
+        return command;
+
+        async Task<AdminAnswer> ConfigureAsync(AdminClient client, ParseResult parse, CancellationToken cancellation)
+        {
+            var config = ReadConfig(parse);
+            var entries = Array.FindAll(_metadata, entry => parse.GetValue(entry.Option) is not null);
+
+            // An update replaces the metadata as a whole, so the entries that are not named are sent again.
+            if (entries.Length > 0 && action == Operations.UpdateConsumer && !config.ContainsKey("metadata"))
+            {
+                var shown = await client.AskAsync(Operations.ShowConsumer, new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse) }, cancellation);
+                if (!shown.IsSuccess)
+                {
+                    return shown;
+                }
+
+                config["metadata"] = JsonNode.Parse(shown.Text)?["info"]?["config"]?["metadata"]?.DeepClone();
+            }
+
+            foreach (var (option, key) in entries)
+            {
+                if (config["metadata"] is not JsonObject metadata)
+                {
+                    config["metadata"] = metadata = [];
+                }
+
+                metadata[key] = parse.GetValue(option);
+            }
+
+            var request = new ConsumerConfigRequest
+            {
+                Stream = StreamOf(parse),
+                Consumer = ConsumerOf(parse),
+                Config = config,
+                DryRun = parse.GetValue(console.DryRun),
+            };
+            return await client.AskAsync(action, request, cancellation);
+        }
     }
 
     private Command DeadLetters()
@@ -125,7 +176,7 @@ internal sealed class ConsumerCommand(AdminConsole console)
 
     private PauseConsumerRequest Paused(ParseResult parse, string? until) => new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse), Until = until };
 
-    private ConsumerConfigRequest Configured(ParseResult parse)
+    private JsonObject ReadConfig(ParseResult parse)
     {
         // JetStream has a field for one filter and another for several, and refuses both together.
         var config = _config.Read(parse);
@@ -134,6 +185,6 @@ internal sealed class ConsumerCommand(AdminConsole console)
             config["filter_subject"] = null;
         }
 
-        return new() { Stream = StreamOf(parse), Consumer = ConsumerOf(parse), Config = config };
+        return config;
     }
 }

@@ -45,7 +45,7 @@ internal sealed class StreamCommand(AdminConsole console)
             console.Act(_config.AddTo(Define("add", "create", "Create a stream")), Operations.CreateStream, Configured),
             console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateStream, Configured),
             Purge(),
-            console.Act(
+            console.Delete(
                 Define("delete", "rm", "Delete a stream with its messages and consumers"),
                 Operations.DeleteStream,
                 parse => new() { Stream = StreamOf(parse) }),
@@ -64,7 +64,7 @@ internal sealed class StreamCommand(AdminConsole console)
         var subject = new Option<string?>("--subject") { Description = "Only messages of this subject or pattern" };
         var before = new Option<ulong?>("--before") { Description = "Only messages below this sequence", CustomParser = OptionValues.Number };
         var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = OptionValues.Number };
-        return console.Act(
+        return console.Delete(
             new Command("purge", "Remove messages of a stream (default: all)") { _stream, subject, before, keep },
             Operations.PurgeStream,
             parse => new() { Stream = StreamOf(parse), Subject = parse.GetValue(subject), Before = parse.GetValue(before), Keep = parse.GetValue(keep) });

@@ -62,6 +62,17 @@ internal static class StreamTables
             table.Add("Copies from", $"{Text(origin, "name")}, {Text(origin, "lag")} behind{trouble}");
         }
 
+        if (info.TryGetProperty("move", out var move) && move.TryGetProperty("problem", out _))
+        {
+            table.Add("Stands", $"move: {Text(move, "problem")}");
+        }
+
+        List<JsonElement> jobs = info.TryGetProperty("standing_jobs", out var standing) ? [.. standing.EnumerateArray()] : [];
+        foreach (var job in jobs)
+        {
+            table.Add("Stands", $"{Text(job, "kind")}: {Text(job, "reason")}");
+        }
+
         return $"{table}\n{Settings(info)}";
     }
 

@@ -20,10 +20,18 @@ internal sealed class PubCommand(MessagingConsole console)
         Description = "Publish to a channel; the command returns when the message is stored",
         Arity = ArgumentArity.Zero,
     };
+    private readonly Option<NatsHeaders?> _headers = HeaderOption.Create();
 
     public Command Create()
     {
-        var command = console.Extend(new Command(Name, "Publish a message") { _subject, _message, _channel, console.Cluster });
+        var command = console.Extend(new Command(Name, "Publish a message") { _subject, _message, _headers, _channel, console.Cluster });
+        command.Validators.Add(line =>
+        {
+            if (line.GetResult(_headers) is not null && line.GetResult(_channel) is { Implicit: false })
+            {
+                line.AddError("The messages of a channel have no headers: leave out -H or --channel.");
+            }
+        });
         command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, (nats, ending) => PublishAsync(parse, nats, ending), cancellation));
         return command;
     }
@@ -54,7 +62,7 @@ internal sealed class PubCommand(MessagingConsole console)
         }
         else
         {
-            await nats.PublishAsync(subject, message, cancellationToken: cancellation);
+            await nats.PublishAsync(subject, message, parse.GetValue(_headers), cancellationToken: cancellation);
             await nats.PingAsync(cancellation);
             console.ReportLater($"Published {message.Length} bytes to {PayloadText.Escape(subject)}");
         }

@@ -14,10 +14,11 @@ internal sealed class ReqCommand(MessagingConsole console)
         Description = "Request (default: standard input)",
         DefaultValueFactory = static _ => null,
     };
+    private readonly Option<NatsHeaders?> _headers = HeaderOption.Create();
 
     public Command Create()
     {
-        var command = console.Extend(new Command(Name, "Send a request and show the answer") { _subject, _message });
+        var command = console.Extend(new Command(Name, "Send a request and show the answer") { _subject, _message, _headers });
         command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, (nats, ending) => RequestAsync(parse, nats, ending), cancellation));
         return command;
     }
@@ -31,6 +32,7 @@ internal sealed class ReqCommand(MessagingConsole console)
             var answer = await nats.RequestAsync<byte[], byte[]>(
                 subject,
                 message,
+                parse.GetValue(_headers),
                 replyOpts: new NatsSubOpts { Timeout = nats.Opts.RequestTimeout, ThrowIfNoResponders = true },
                 cancellationToken: cancellation);
             await console.Output.WriteLineAsync(PayloadText.Of(answer.Data));

@@ -4,10 +4,10 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Silo.Commands;
 
-/// <summary>Reports a wrong command line: the usage first, so that the error comes last, just above the prompt, where people look.</summary>
+/// <summary>Reports a wrong command line with one line for each mistake. Only a group that lacks its command gets the whole usage.</summary>
 internal static class UsageErrors
 {
-    /// <summary>Writes the usage and the error, if the command line has one.</summary>
+    /// <summary>Writes the error, if the command line has one.</summary>
     public static bool TryWrite(ParseResult parsed, TextWriter errors)
     {
         // A misspelt option would be taken for a name or be published, and the argument after it would be blamed.
@@ -16,7 +16,6 @@ internal static class UsageErrors
                 token.Type == TokenType.Argument && token.Value is ['-', var next, ..] && (next == '-' || char.IsAsciiLetter(next)));
         if (stray is not null)
         {
-            WriteHelp(parsed, errors);
             var meant = Spelling.Nearest(stray.Value, OptionsOf(parsed.CommandResult.Command).Select(static option => option.Name));
             var hint = meant is null ? ". Text that begins like one comes last, behind --" : Spelling.Hint(meant);
             errors.WriteLine($"There is no option '{stray.Value}'{hint}");
@@ -32,16 +31,21 @@ internal static class UsageErrors
         return true;
     }
 
-    /// <summary>Writes the usage and the errors.</summary>
+    /// <summary>Writes the errors.</summary>
     public static void Write(ParseResult parsed, TextWriter errors)
     {
-        WriteHelp(parsed, errors);
         var command = parsed.CommandResult.Command;
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var word, ..])
         {
             var meant = Spelling.Nearest(word, command.Subcommands.Select(static known => known.Name));
-            errors.WriteLine($"'{command.Name}' has no command '{word}'{(meant is null ? "." : Spelling.Hint(meant))}");
+            var hint = meant is null ? $". It has {string.Join(", ", command.Subcommands.Select(static known => known.Name))}." : Spelling.Hint(meant);
+            errors.WriteLine($"'{command.Name}' has no command '{word}'{hint}");
             return;
+        }
+
+        if (command.Subcommands.Count > 0)
+        {
+            WriteHelp(parsed, errors);
         }
 
         foreach (var error in parsed.Errors)

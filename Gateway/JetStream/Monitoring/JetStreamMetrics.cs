@@ -102,6 +102,7 @@ internal static class JetStreamMetrics
         [
             .. (stream.Sources ?? []).Append(stream.Mirror).Select(static origin => (origin?.Name, origin?.Error?.Description)),
             (stream.Move?.Cluster, stream.Move?.Problem),
+            .. (stream.StandingJobs ?? []).Select(static job => ((string?)null, (string?)job.Reason)),
         ];
         return jobs.Where(static job => job.Reason is not null).Distinct()
             .Select(static job => $"{Label("peer", job.Peer ?? "")},{Label("reason", job.Reason!)}");

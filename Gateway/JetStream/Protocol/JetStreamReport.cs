@@ -120,6 +120,9 @@ internal sealed record StreamDetail
     /// <summary>For the metrics alone: <c>/jsz</c> keeps the fields of nats-server.</summary>
     internal MoveInfo? Move { get; init; }
 
+    /// <inheritdoc cref="Move"/>
+    internal IReadOnlyList<StandingJobInfo>? StandingJobs { get; init; }
+
     public string? StreamRaftGroup { get; init; }
 
     /// <summary>Consumers are in the group of their stream. Each gets a name of its own for it, since tools tell consumers apart by that.</summary>
@@ -136,6 +139,7 @@ internal sealed record StreamDetail
         Mirror = info.Mirror,
         Sources = info.Sources,
         Move = info.Move,
+        StandingJobs = info.StandingJobs,
         StreamRaftGroup = options.HasGroups ? info.Cluster?.RaftGroup : null,
         ConsumerRaftGroups = options.HasGroups && info.Cluster?.RaftGroup is { } group
             ? consumers?.Select(consumer => new ConsumerGroup(consumer.Name, $"{group}-{consumer.Name}")).ToList()

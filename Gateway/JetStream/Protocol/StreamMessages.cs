@@ -41,6 +41,9 @@ internal sealed record StreamInfo
     /// <summary>The stream's move to another cluster. nats-server has no such field.</summary>
     public MoveInfo? Move { get; init; }
 
+    /// <summary>The jobs that stand and have no other place here: those of an outbox, a live migration, or growth. nats-server has no such field.</summary>
+    public IReadOnlyList<StandingJobInfo>? StandingJobs { get; init; }
+
     /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.JetStream.Streams;
 
@@ -31,6 +32,9 @@ internal sealed partial class StreamRequests(
         Options.Limits with { MaxReplicas = account.ServerCount, ClusterName = ClusterName, IsInSuperCluster = account.SuperCluster is not null };
 
     private JetStreamOptions Options => server.Options.JetStream;
+
+    /// <summary>The jobs that stand on this server.</summary>
+    public StandingJobs? Standing { get; set; }
 
     private string? ClusterName => account.SuperCluster?.Name ?? server.Options.Cluster?.Name;
 
@@ -463,6 +467,7 @@ internal sealed partial class StreamRequests(
             Mirror = config.Mirror is { } mirror ? SourceInfo.Of(mirror, stats?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
             Sources = config.Sources?.Select((source, place) => SourceInfo.Of(source, stats?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Move = stream.Move is { } move ? MoveInfo.Of(move, stats?.Move) : null,
+            StandingJobs = StandingJobInfo.ListOf(ChannelKey.Parse(stream.Channel).Beside(stream.Name), stream.Phase, stats, Standing),
             Time = Now,
         };
     }

@@ -1,10 +1,14 @@
+using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for the cluster and its groups.</summary>
-internal sealed class ClusterEndpoints(IClusterAdministration administration)
+internal sealed class ClusterEndpoints(
+    IClusterAdministration administration, StandingJobs? jobs = null, HubConnections? hubs = null, SuperClusterMesh? mesh = null)
 {
     public Task<AdminResult> TransferAsync(ActionRequest request) =>
         administration.TransferAsync(request.Group?.ToString() ?? throw AdminRefusedException.Lacks("group"), request.To, request.DryRun);
@@ -29,6 +33,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration)
             Silos = cluster.Silos,
             Groups = GroupCounts.Of(cluster.Groups),
             ZoneRisks = ZoneRisk.Of(cluster.Groups),
+            Troubles = Trouble.ListOf(hubs, mesh, jobs?.List() ?? []),
             Unanswered = cluster.Unanswered,
         };
     }

@@ -24,6 +24,9 @@ internal sealed record ClusterReport : Report
     /// <summary>The zones whose loss would stop something.</summary>
     public required IReadOnlyList<ZoneRisk> ZoneRisks { get; init; }
 
+    /// <summary>The remotes, regions and jobs that stand on the answering server; missing if there are none.</summary>
+    public IReadOnlyList<Trouble>? Troubles { get; init; }
+
     /// <summary>Nodes that did not answer in time; data that only they have is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }

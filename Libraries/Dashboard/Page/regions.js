@@ -50,8 +50,7 @@ export const regions = {
   },
 };
 
-/** What is wrong with the super-cluster, in a few words each. */
+/** Conflicts between regions. Those that are out of reach are among the troubles of the cluster. */
 export const regionTroubles = page => [
-  ...page.regions.filter(region => !region.in_reach).map(region => `region ${plain(region.name)} is out of reach`),
-  ...page.conflicts > 0 ? [`${number(page.conflicts)} streams share a name or subjects across regions`] : [],
+  ...page.conflicts > 0 ? [`${number(page.conflicts)} streams share a name or subjects across regions (see Regions)`] : [],
 ];

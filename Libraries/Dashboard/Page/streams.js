@@ -163,6 +163,8 @@ export const stream = name => ({
         ["Description", config.description],
         ["Subjects", config.subjects?.join(", ")],
         ...[page.info.mirror ?? [], page.info.sources ?? []].flat().map(origin => ["Copies from", progressOf(origin)]),
+        ["Stands", page.info.move?.problem && `move: ${page.info.move.problem}`],
+        ...(page.info.standing_jobs ?? []).map(job => ["Stands", `${job.kind}: ${job.reason}`]),
         ["Messages", number(state.messages)],
         ["Size", size(state.bytes)],
         ["Sequences", state.messages > 0 && `${number(state.first_seq)} to ${number(state.last_seq)}`],

@@ -58,6 +58,10 @@ public sealed class ForwardingTests : IAsyncDisposable
 
         await shop.WaitForPageAsync("/leafz", static page => page.ToString().Contains(Reason, StringComparison.Ordinal));
         Assert.Equal(Reason, (await shop.GetPageAsync("/healthz?details=true")).GetProperty("standing_jobs")[0].GetProperty("reason").GetString());
+        var info = (await shop.GetPageAsync("/bayou/stream?stream=$FORWARD")).GetProperty("info");
+        Assert.Equal(Reason, info.GetProperty("standing_jobs")[0].GetProperty("reason").GetString());
+        var trouble = (await shop.GetPageAsync("/bayou/cluster")).GetProperty("troubles")[0];
+        Assert.Equal($"the outbox $FORWARD stands: {Reason}", trouble.GetProperty("problem").GetString());
 
         await centre.CreateAsync("SALES");
         await ExpectAsync(centre, till, 1);

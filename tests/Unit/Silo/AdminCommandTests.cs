@@ -65,6 +65,8 @@ public sealed class AdminCommandTests
     [InlineData("pub orders x -s no:such:place:1")]
     [InlineData("pub orders --chanel")]
     [InlineData("pub orders -chanel")]
+    [InlineData("pub orders x -H colour -s nats://127.0.0.1:1")]
+    [InlineData("pub orders x -H a:b --channel -s nats://127.0.0.1:1")]
     public async Task LineThatMakesNoSense_EndsWith2(string line) => Assert.Equal(AdminExitCode.Usage, (await RunAsync(line)).ExitCode);
 
     [Theory]
@@ -81,15 +83,14 @@ public sealed class AdminCommandTests
         Assert.Contains(text, output, StringComparison.Ordinal);
     }
 
-    /// <summary>The error stands right above the prompt, where users see it.</summary>
     [Theory]
     [InlineData("channel list --colour")]
     [InlineData("pub")]
     [InlineData("sub orders --colour red")]
-    public async Task Mistake_IsSaidLast(string line)
+    public async Task Mistake_GetsOneLine(string line)
     {
         var (_, output) = await RunAsync(line);
-        Assert.InRange(output.IndexOf("Usage:", StringComparison.Ordinal), 0, output.Length);
+        Assert.Single(output.TrimEnd().Split('\n'));
         Assert.DoesNotContain("  ", output.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
         Assert.Matches("'(--colour|pub)'", output.TrimEnd().Split('\n')[^1]);
     }

@@ -22,6 +22,15 @@ public sealed class HubConnections
     /// <summary>Messages of outboxes that this server has set aside.</summary>
     public long AsideCount => Volatile.Read(ref _asideCount);
 
+    /// <summary>The remotes that have no connection, each with the reason.</summary>
+    public IEnumerable<(LeafRemote Remote, string Reason)> Disconnected =>
+        from dialer in ListDialers()
+        let reason = dialer.Problem
+        where reason is not null
+        select (dialer.Remote, reason);
+
+    internal Func<IEnumerable<LeafDialer>> ListDialers { get; init; } = static () => [];
+
     /// <summary>Names the job that forwards the outbox of a remote that has <c>forward</c>.</summary>
     public static JobKey JobOf(LeafRemote remote) => new(JobKind.Outbox, new ChannelKey(remote.Account, remote.Forward!.Stream).ToString());
 

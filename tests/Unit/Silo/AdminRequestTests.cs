@@ -1,0 +1,89 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Pages.Administration;
+using Bayou.Silo;
+using Bayou.Silo.Administration;
+using Xunit;
+
+namespace Bayou.Unit.Silo;
+
+/// <summary>The requests that commands send, to a monitoring port that is only a handler.</summary>
+public sealed class AdminRequestTests
+{
+    private const string Done = """{"message": "It goes.", "dry_run": false, "warnings": []}""";
+
+    private readonly List<JsonNode> _posted = [];
+
+    [Theory]
+    [InlineData("stream rm A", "y", 0, "dry real")]
+    [InlineData("stream purge A", "", 1, "dry")]
+    [InlineData("consumer rm A b", "no", 1, "dry")]
+    [InlineData("channel delete a", "n", 1, "dry")]
+    [InlineData("stream rm A --yes", "n", 0, "real")]
+    [InlineData("stream rm A --dry-run", "y", 0, "dry")]
+    [InlineData("stream rm A", null, 0, "real")]
+    public async Task Deletion_AsksFirstAtATerminal(string line, string? typed, int exitCode, string runs)
+    {
+        Assert.Equal(exitCode, (await RunAsync(line, page: "{}", typed)).ExitCode);
+        Assert.Equal(runs, string.Join(' ', _posted.Select(static body => (bool?)body["dry_run"] == true ? "dry" : "real")));
+    }
+
+    [Fact]
+    public async Task OrderOfAConsumer_KeepsItsOtherMetadata()
+    {
+        await RunAsync("consumer edit A b --order-by tokens:2 --dead-letters DEAD", """{"info": {"config": {"metadata": {"owner": "ann"}}}}""");
+        Assert.Equal(
+            """{"owner":"ann","bayou.order_by":"tokens:2","bayou.dead_letters":"DEAD"}""", Assert.Single(_posted)["config"]!["metadata"]!.ToJsonString());
+    }
+
+    [Fact]
+    public async Task Status_NamesTroublesAndWhatToDo()
+    {
+        var (_, text) = await RunAsync("cluster status", """
+            {"formed": true, "node_id": "a", "silos": [], "unanswered": [], "groups": {"without_quorum": 0, "under_replicated": 2, "damaged": 0},
+             "troubles": [{"problem": "the hub is away", "advice": "start it"}]}
+            """);
+        Assert.Contains("--state under_replicated", text, StringComparison.Ordinal);
+        Assert.Contains("On a:\n- the hub is away\n  To do: start it\n", text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(HttpRequestError.ConnectionError, 1)]
+    [InlineData(HttpRequestError.ResponseEnded, 0)]
+    public async Task LocalServer_IsAskedAtItsClientPortOnlyIfNothingWasSent(HttpRequestError error, int requests)
+    {
+        var (closed, open) = (new Handler(_ => throw new HttpRequestException(error)), new Handler(request => AnswerAsync(request, page: "{}")));
+        var address = new Uri("http://127.0.0.1:1");
+        using var local = new LocalConnection(new MonitoringPortConnection(address, closed), () => new MonitoringPortConnection(address, open));
+        var failure = await Record.ExceptionAsync(() => local.SendAsync(Operations.DeleteStream, "{}", TestContext.Current.CancellationToken));
+        Assert.Equal((requests, requests == 0), (_posted.Count, failure is HttpRequestException));
+    }
+
+    private async Task<(int ExitCode, string Text)> RunAsync(string line, string page, string? typed = null)
+    {
+        using var output = new StringWriter();
+        var outside = CommandEnvironment.OfProcess() with
+        {
+            CreateHttpHandler = () => new Handler(request => AnswerAsync(request, page)),
+            ReadTypedLine = typed is null ? null : _ => Task.FromResult<string?>(typed),
+        };
+        return (await AdminCommand.RunAsync([.. line.Split(' '), "-s", "http://127.0.0.1:1"], output, output, outside), output.ToString());
+    }
+
+    private async Task<string> AnswerAsync(HttpRequestMessage request, string page)
+    {
+        if (request.Content is null)
+        {
+            return page;
+        }
+
+        _posted.Add(JsonNode.Parse(await request.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))!);
+        return Done;
+    }
+
+    private sealed class Handler(Func<HttpRequestMessage, Task<string>> answer) : HttpMessageHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            new(HttpStatusCode.OK) { Content = new StringContent(await answer(request)) };
+    }
+}
