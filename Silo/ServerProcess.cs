@@ -89,7 +89,7 @@ internal static class ServerProcess
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // The log is the one thing that is opened here.
+            // Only the log is opened here, so the failure is about the log.
             await RemoveNewStoreAsync(place, () =>
             {
                 store!.Dispose();

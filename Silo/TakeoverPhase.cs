@@ -24,7 +24,7 @@ namespace Bayou.Silo;
 /// </summary>
 internal static class TakeoverPhase
 {
-    /// <summary>Takes over what is due. False if the process was told to stop meanwhile.</summary>
+    /// <summary>Runs the takeover, if one is needed. False if the process was told to stop meanwhile.</summary>
     public static async Task<bool> RunAsync(ServerOptions options, IConfiguration configuration, FileBudget files, OperatorNotes notes)
     {
         if (StoreTakeover.FindDue(options, notes.Add) is not { } found)
@@ -57,7 +57,7 @@ internal static class TakeoverPhase
         }
         catch (StoreInUseException) when (options.Streaming.FaultToleranceGroup.Length > 0)
         {
-            // Another server of the group is at it, and this one is its standby.
+            // Another server of the group is doing the takeover, and this one is its standby.
             return true;
         }
         finally

@@ -1,7 +1,7 @@
 namespace Bayou.Raft;
 
 /// <summary>
-/// A run of entries whose slices may be handed out for good: a slot is written once and never again. Dropping the suffix therefore
+/// A run of entries whose slices stay valid for ever: a slot is written once and never again. Dropping the suffix therefore
 /// copies what stays, and dropping the prefix only moves the start until more than half of the array is dead.
 /// </summary>
 internal sealed class EntryBuffer

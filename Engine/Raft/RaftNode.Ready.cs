@@ -250,7 +250,7 @@ public sealed partial class RaftNode
         LeaveJointIfDue();
     }
 
-    /// <summary>Whether an acknowledgement says all that an earlier one does.</summary>
+    /// <summary>Whether an acknowledgement makes an earlier one redundant.</summary>
     private static bool Supersedes(in RaftMessage later, in RaftMessage earlier) =>
         later is { Kind: MessageKind.AppendResponse, IsRejected: false } && earlier is { Kind: MessageKind.AppendResponse, IsRejected: false }
         && later.To == earlier.To && later.Term == earlier.Term && later.Index >= earlier.Index;

@@ -24,7 +24,7 @@ public sealed partial class RaftNode
     private MemberSet _members = MemberSet.Empty;
     private ProgressTable _progress = ProgressTable.Empty;
 
-    /// <summary>Ticks since the last word from a leader, or since a leader last checked its quorum.</summary>
+    /// <summary>Ticks since the last message from a leader, or since a leader last checked its quorum.</summary>
     private int _electionElapsed;
 
     /// <summary>Ticks since a leader's last heartbeat.</summary>

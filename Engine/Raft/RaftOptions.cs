@@ -7,7 +7,7 @@ public sealed record RaftOptions
     public required ulong Id { get; init; }
 
     /// <summary>
-    /// Ticks without word from a leader after which a follower campaigns; each wait is drawn from [this, twice this).
+    /// Ticks without a message from a leader after which a follower campaigns; each wait is drawn from [this, twice this).
     /// Some ten times <see cref="HeartbeatTicks"/> avoids needless elections.
     /// </summary>
     public int ElectionTicks { get; init; } = 10;

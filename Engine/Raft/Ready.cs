@@ -12,7 +12,7 @@ namespace Bayou.Raft;
 /// then send <see cref="Messages"/>, apply <see cref="CommittedEntries"/> and call <see cref="RaftNode.Advance"/>.</item>
 /// </list>
 /// The lists of messages and read states are reused: they are valid until the next call of <see cref="RaftNode.TakeReady"/>.
-/// Slices of entries are valid for good.
+/// Slices of entries stay valid for ever.
 /// </summary>
 public readonly struct Ready
 {

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Bayou.Records;
 
 /// <summary>
-/// The server's one source of chance. Like the thread pool it belongs to the process, so a simulation replaces it once for all the servers that it runs.
+/// The server's one source of randomness. Like the thread pool it belongs to the process, so a simulation replaces it once for all the servers that it runs.
 /// </summary>
 public static class Chance
 {

@@ -11,7 +11,7 @@ public static class Checksum
     /// <summary>Words in each of three lanes. Three of them nearly fill a sector of the journal.</summary>
     private const int LaneWords = 20;
 
-    /// <summary>For each byte of a checksum, and each of its values: what it becomes by a lane of zeros.</summary>
+    /// <summary>Table that advances a checksum over one lane of zeros, indexed by the position and value of each of its bytes.</summary>
     private static readonly uint[] AfterLane = MakeAfterLane();
 
     /// <summary>Checksum of <paramref name="bytes"/>; <paramref name="seed"/> ties it to an identity or a position.</summary>

@@ -32,7 +32,7 @@ public sealed class PatternTree<T>
     /// <summary>Removes an item from a pattern, together with the nodes that only this pattern needed.</summary>
     public void Remove(ReadOnlySpan<char> pattern, T item)
     {
-        // The last node on the way that another pattern needs too, and the token that leads on from it.
+        // The deepest node that another pattern shares, and the token under which this pattern branches off.
         var (node, shared, branch) = (_root, _root, default(Range));
         foreach (var token in pattern.Split(Separator))
         {

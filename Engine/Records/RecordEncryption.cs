@@ -9,7 +9,7 @@ namespace Bayou.Records;
 /// <param name="mayHide">Whether all servers can read messages of which this much is encrypted. Asked only when a message has such a part.</param>
 public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, bool> mayHide)
 {
-    /// <summary>Begins an encrypted total. No number does.</summary>
+    /// <summary>First byte of an encrypted total. A plain number never begins with it.</summary>
     private const char TotalMark = '~';
 
     [ThreadStatic]

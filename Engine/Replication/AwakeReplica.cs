@@ -329,7 +329,7 @@ internal sealed partial class AwakeReplica
         _node.Tick(renewal: _replica.Lease.IsWanted && IsLeading ? LeaderLease.RenewalAt(now) : 0);
         if (_node is { Role: RaftRole.Leader, TransferTarget: 0 } && _replica.Lease.IsSurrendered(_node.Term))
         {
-            // The successor has not taken over, and may still do so. Only a new term makes its order void.
+            // The successor has not taken over, but may still do so. Only a new term cancels the order to campaign.
             _node.SucceedItself();
             NoticeRole();
         }
@@ -366,7 +366,7 @@ internal sealed partial class AwakeReplica
             }
             catch (Exception exception) when (_replica.Survives(exception))
             {
-                // Sent again, the proposal would stop the next leader too. Those behind it are innocent.
+                // A retry of this proposal would stop the next leader too. The proposals behind it may be retried.
                 _replica.Stop(exception);
                 current.Fail(ReplicaUnavailableException.Stopped());
                 _due.GetRange(count, _due.Count - count).ForEach(static proposal => proposal.Fail(ProposalQueue.NotLeader(leader: null)));
@@ -391,7 +391,7 @@ internal sealed partial class AwakeReplica
 
         _proposals.OnProposed(result.FirstIndex, result.Term, proposal);
 
-        // Another member, even one that is only about to come, could keep an entry that a power cut takes from this one.
+        // Another member, even one that is still joining, could keep an entry that this replica loses in a power cut.
         if (proposal.UnsyncedMessages is { } messages && _node.Members.Length == 1 && !_node.HasPendingConfChange)
         {
             _journal.Excuse(result.FirstIndex, _commands.Count, messages);
@@ -547,7 +547,7 @@ internal sealed partial class AwakeReplica
 
         if (hasMembers)
         {
-            // The promises were those of a quorum of the former members.
+            // The lease rests on promises of the former members, so it ends with the change.
             _replica.Lease.End();
             _journal.WriteCommit();
         }

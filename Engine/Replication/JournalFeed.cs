@@ -19,12 +19,12 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     private HardState _hardState = stored;
     private bool _isWritten = true;
 
-    /// <summary>The latest row of entries that need no sync, and the messages among those of them that are not written yet.</summary>
+    /// <summary>The latest run of entries that need no sync, and how many messages of that run are not written yet.</summary>
     private (ulong First, ulong Last, int Messages) _excused;
 
     public bool IsIdle => _underWay.Count == 0;
 
-    /// <summary>Lets entries that were just proposed count as stored once the system has them.</summary>
+    /// <summary>Lets newly proposed entries count as stored once they are written to the operating system, without a sync.</summary>
     public void Excuse(ulong first, int count, int messages) =>
         _excused = (first == _excused.Last + 1 ? _excused.First : first, first + (ulong)count - 1, _excused.Messages + messages);
 

@@ -90,7 +90,7 @@ internal sealed partial class Replica
         }));
     }
 
-    /// <summary>Calls off the departure if the successor has not taken over in time, or there is none.</summary>
+    /// <summary>Cancels the hand-over if the successor has not taken over in time, or there is none.</summary>
     private void StayIfNoSuccessor(RaftNode node)
     {
         if (_departure == Departure.HasLeft && node.TransferTarget == 0)

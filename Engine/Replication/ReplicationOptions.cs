@@ -12,7 +12,7 @@ public sealed record ReplicationOptions
     /// <summary>The unit of time of consensus. Default 100 ms.</summary>
     public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Ticks without word from a leader after which a group that is awake elects another; drawn from this to twice this. Default 10.</summary>
+    /// <summary>Ticks without a message from a leader after which a group that is awake elects another; drawn from this to twice this. Default 10.</summary>
     public int ElectionTicks { get; init; } = 10;
 
     /// <summary>Ticks between a leader's heartbeats to the followers of a group that is awake. Default 2.</summary>

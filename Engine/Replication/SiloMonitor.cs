@@ -90,7 +90,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
 
     private long WallClock => UnixTime.ToNanoseconds(services.Time.GetUtcNow());
 
-    /// <summary>A tick that comes late means that this process had no processor, or stood still.</summary>
+    /// <summary>A late tick means that this process was starved of processor time, or was paused.</summary>
     private void NoticeLateness(long now)
     {
         var lateness = new TimeSpan(now - Interlocked.Exchange(ref _tickedAt, now)) - services.Options.Tick;

@@ -6,12 +6,12 @@ using Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication;
 
 /// <summary>
-/// The groups of which a replica has stopped after a fault, here or on another silo. Each heartbeat repeats what its sender has to say of them, so a lost one
+/// The groups of which a replica has stopped after a fault, here or on another silo. Each heartbeat repeats its sender's reports on them, so a lost one
 /// does no harm, and a silo that starts again has nothing to take back. Any thread.
 /// </summary>
 internal sealed class StoppedGroups(PeerDirectory peers, PeerLiveness liveness)
 {
-    /// <summary>The most groups in one heartbeat. Of further ones the other silos learn only that their leader is silent.</summary>
+    /// <summary>The most groups in one heartbeat. For any further group, the other silos only notice that its leader is silent.</summary>
     private const int MaxReported = 1024;
 
     private readonly ConcurrentDictionary<GroupId, Replica> _own = new();

@@ -270,7 +270,7 @@ internal sealed class StoreWriter : IDisposable
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
         {
-            // The next beat, or whatever is to be written, tries again.
+            // The next heartbeat or write tries again.
             Leave(exception);
         }
     }

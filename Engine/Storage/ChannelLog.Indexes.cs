@@ -94,7 +94,7 @@ public sealed partial class ChannelLog
             var parts = _makeIndex!(info);
             lock (_gate)
             {
-                // A segment that went meanwhile was not read whole, and its index would never be deleted.
+                // A segment that was removed meanwhile was not read whole, and its index would never be deleted.
                 if (parts is not null && _segments.Contains(segment))
                 {
                     IndexFile.Write(_services.Disk, segment.Key.IndexPath, info.Hash, parts);
@@ -103,7 +103,7 @@ public sealed partial class ChannelLog
         }
         catch (UnreadableException)
         {
-            // The reader has reported the damage. The next look for this index asks for it again.
+            // The reader has reported the damage. The next reader that needs this index requests it again.
         }
 
         return info.Length;

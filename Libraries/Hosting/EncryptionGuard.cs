@@ -50,7 +50,7 @@ internal sealed partial class EncryptionGuard(
     public void Dispose() => _timer.Dispose();
 
     /// <summary>
-    /// Offers the key until the cluster can judge it. That needs word from every server, and one that has just started may not have been heard yet.
+    /// Offers the key until the cluster can judge it. That needs a heartbeat from every server, and one that has just started may not have been heard yet.
     /// </summary>
     private async Task<KeyRing> OfferAsync(PayloadCipher own, CancellationToken cancellation)
     {

@@ -45,7 +45,7 @@ internal static class StoreChoice
 
         if (wasChosen)
         {
-            // The start that wrote the note may have been a mistake.
+            // The note may be from a start with a mistaken configuration.
             throw new IOException(
                 $"A server has run in {named}, which the configuration names, but that store is empty and {former} has data of Bayou. To use the data, "
                     + $"set -dir {former}. If it belongs to another server, move it out of the way.");
@@ -54,7 +54,7 @@ internal static class StoreChoice
         var inNamed = Look(named, options.Peers);
         if (inNamed.HasData)
         {
-            // An exact copy leaves nothing to choose.
+            // If one store is an exact copy of the other, either will do.
             if (inNamed.Survey is not null && inNamed.Survey == inFormer.Survey)
             {
                 return loaded;
@@ -115,7 +115,7 @@ internal static class StoreChoice
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // A store that is in use, damaged or closed to this user may have anything. If it is chosen, opening it tells what is wrong.
+            // A store that is in use, damaged or closed to this user may hold data. If it is chosen, opening it tells what is wrong.
             return new Contents(HasData: true, IsMember: false, Survey: null);
         }
     }

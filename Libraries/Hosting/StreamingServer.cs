@@ -79,7 +79,7 @@ internal sealed class StreamingServer(
 
         if (options.ServesStreaming && gateway.SharesClients)
         {
-            // Not earlier: this server would have answered its own check for another server.
+            // Not earlier: this server would have answered its own probe, and taken itself for a duplicate.
             gateway.Offer();
         }
 

@@ -78,7 +78,7 @@ internal sealed class ConfigOptions
         }
         catch (JsonException)
         {
-            // The shell has taken the quotes of a text.
+            // Not JSON: take it as a string whose quotes the shell has removed.
             return new(field, value);
         }
     }

@@ -31,7 +31,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
     {
         try
         {
-            // Also after an interrupt, and only once.
+            // Runs once, also after the user has interrupted the command.
             if (backup.Length > 0 && await client.DownloadAsync(Operations.ReleaseBackup, new() { Id = backup }, CancellationToken.None) is ({ } file, _))
             {
                 await file.DisposeAsync();

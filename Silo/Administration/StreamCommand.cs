@@ -52,7 +52,7 @@ internal sealed class StreamCommand(AdminConsole console)
         });
     }
 
-    /// <summary>The alias is the word of the <c>nats</c> command.</summary>
+    /// <summary>The alias is the name that the <c>nats</c> command uses.</summary>
     private Command Define(string name, string alias, string description) => new(name, description) { Aliases = { alias }, Arguments = { _stream } };
 
     private string StreamOf(ParseResult parse) => parse.GetRequiredValue(_stream);

@@ -145,7 +145,7 @@ internal static class StreamTables
         {
             var session = client.GetProperty("sessions").EnumerateArray().Select(TextOf).FirstOrDefault();
 
-            // A server without a name goes by its id of 56 letters.
+            // Shortened, since a server without a name is listed by its id of 56 letters.
             var server = Text(client, "server") is var name && name == Text(client, "server_id") && name.Length > 8 ? name[..8] : name;
             table.Add([
                 session ?? Text(client, "name"),

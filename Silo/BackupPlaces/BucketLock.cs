@@ -108,7 +108,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
             }
             catch (Exception exception) when (IsFailure(exception) || exception is IOException)
             {
-                // The lock outlasts some failed renewals. If they go on, the next write tells of it.
+                // The lock outlasts some failed renewals. If they keep failing, the next write reports it.
                 _trouble = exception.Message;
             }
         }
@@ -153,7 +153,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
         }
         catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.NotImplemented && replaced is not null)
         {
-            // Some servers know only the condition for new objects. There the look at the owner just before has to do.
+            // Some servers support conditional writes only for new objects. There the preceding check of the owner must suffice.
             request.IfMatch = null;
             request.InputStream = new MemoryStream(content);
             await s3.PutObjectAsync(request);

@@ -63,7 +63,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         }
     }
 
-    /// <summary>Goes on after a stream that fails, and looks at the end whether the first ones have got messages meanwhile.</summary>
+    /// <summary>Continues after a stream that fails. At the end, checks whether the copied streams have received more messages.</summary>
     private async Task<int> CopyAsync(string[] names, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
     {
         var (copied, failed) = (new Dictionary<string, ulong>(StringComparer.Ordinal), new List<string>());
@@ -108,7 +108,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         backup.Position = 0;
         await target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
 
-        // Limits and origins of the new stream are at work at once, and explain a difference. Nothing explains a lower last sequence.
+        // The limits and origins of the new stream act at once, so the counts may differ. A lower last sequence is always an error.
         var restored = await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
         var (messages, consumers) = (Count("messages"), Count("consumer_count"));
         return LastOf(restored) < LastOf(saved) ? throw new IOException($"the copy ends at sequence {LastOf(restored)}, and not at {LastOf(saved)}")

@@ -50,7 +50,7 @@ internal sealed class NatsLogin
         var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
         if ((NatsContext.Given(context.JetstreamDomain) ?? NatsContext.Given(context.JetstreamApiPrefix)) is { } other)
         {
-            // On a leaf, the command would else read or delete the namesakes of what was meant.
+            // Otherwise, on a leaf, the command would read or delete local streams that have the same names.
             throw new IOException(
                 $"The context asks for the JetStream at {other}, and bayou works only with that of the server it connects to. "
                 + "Use a context without jetstream_domain and jetstream_api_prefix, or name a server with -s and no context.");

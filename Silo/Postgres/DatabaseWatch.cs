@@ -100,7 +100,7 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
             await ask(cancellation);
             if (_failure is not null)
             {
-                // Sessions that were opened during the outage may be able to do less than new ones.
+                // Sessions that were opened during the outage may still be restricted, such as to reading.
                 database.Clear();
             }
 

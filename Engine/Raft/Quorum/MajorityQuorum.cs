@@ -26,7 +26,7 @@ internal static class MajorityQuorum
             indexes[i] = acknowledged.AcknowledgedBy(voters[i]);
         }
 
-        // In ascending order, a majority has acknowledged at least the index that stands a majority's size from the end.
+        // Sorted ascending, the last n indexes are those of a majority of n. All of them are at least the first of these.
         indexes.Sort();
         return indexes[voters.Length - SizeOf(voters.Length)];
     }
@@ -69,7 +69,7 @@ internal interface IAcknowledgedIndexes
     ulong AcknowledgedBy(ulong voter);
 }
 
-/// <summary>Where a vote stands.</summary>
+/// <summary>The outcome of a vote so far.</summary>
 internal enum VoteResult : byte
 {
     /// <summary>The missing answers decide.</summary>

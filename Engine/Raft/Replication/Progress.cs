@@ -226,7 +226,7 @@ public sealed class Progress
 /// <summary>How a leader sends entries to one replica.</summary>
 public enum ProgressState : byte
 {
-    /// <summary>Where the logs match is not known: one append at a time until an answer tells.</summary>
+    /// <summary>The leader does not know how far the logs match, and sends one append at a time to find out.</summary>
     Probe,
 
     /// <summary>The logs match up to MatchIndex: appends are sent ahead of the answers.</summary>

@@ -84,7 +84,7 @@ public sealed class PayloadCipher : IDisposable
     /// <summary>The keys that messages may be under besides this one, each encrypted with this one.</summary>
     public byte[][] WrapFormer() => [.. _former.Select(Wrap)];
 
-    /// <summary>Takes keys to decrypt with. Each is encrypted with one that is known by then; any other is left out.</summary>
+    /// <summary>Adds keys for decryption. Each must be encrypted with a key that is already known; others are skipped.</summary>
     public void Learn(IEnumerable<byte[]> wrapped)
     {
         foreach (var encrypted in wrapped)

@@ -8,7 +8,7 @@ public sealed class JobStatus
     /// <summary>A passing failure is shown once it has lasted for this long, which is more than any failover should take.</summary>
     private static readonly TimeSpan PassingTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>A job that stands and proceeds in turn logs the same reason only this often.</summary>
+    /// <summary>A job that keeps stalling and recovering logs the same reason at most once in this time.</summary>
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private readonly Job _job;

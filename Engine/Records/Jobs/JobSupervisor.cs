@@ -28,7 +28,7 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
     private readonly Dictionary<JobKey, Running> _running = [];
     private TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Has the list read again soon. Any thread, and from within the list too.</summary>
+    /// <summary>Asks for the list of jobs to be read again soon. Any thread, also while the list is being read.</summary>
     public void Wake() => Volatile.Read(ref _woken).TrySetResult();
 
     /// <summary>Runs jobs until <paramref name="stopping"/> is cancelled, and returns when all have ended. One run at a time.</summary>
@@ -168,7 +168,7 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
         }
         catch (Exception exception)
         {
-            // A try that is cut short may fail in any way, which is no news for an operator.
+            // A cancelled try may throw anything, and that is not worth reporting.
             if (!end.IsCancellationRequested || job.Judge(exception) == JobFailure.Bug)
             {
                 status.Fail(exception);

@@ -7,7 +7,7 @@ using Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication.Repair;
 
 /// <summary>
-/// Finds a way on for a group that can never have a majority again, because voters were on silos that the cluster has removed or replaced. Every remaining
+/// Recovers a group that can never have a majority again, because voters were on silos that the cluster has removed or replaced. Every remaining
 /// member is asked first: this replica's idea of the voters may be out of date, and then another one has a longer log. Runs on the group's worker.
 /// </summary>
 internal sealed class LostMajority(Replica replica, ReplicaServices services)
@@ -109,7 +109,7 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
         int Spare(IReadOnlyList<ulong> voters) => voters.Count == 0 ? 1 : voters.Count - (2 * voters.Count(gone.Contains));
     }
 
-    /// <summary>Whether each of the other members has told of a log that is no longer than this one.</summary>
+    /// <summary>Whether each of the other members has reported a log that is no longer than this one.</summary>
     private bool IsNoneAhead(RaftNode node, List<ulong> others)
     {
         var own = (node.LastTerm, node.LastIndex);

@@ -110,7 +110,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         }
     }
 
-    /// <summary>Closes the file for good.</summary>
+    /// <summary>Closes the file permanently.</summary>
     internal void Release() => handle.Dispose();
 
     /// <summary>Syncs the file without updating the list of written files.</summary>

@@ -48,7 +48,7 @@ internal sealed class StoreRecovery
 
     public UnsyncedRemains Unsynced { get; }
 
-    /// <summary>Where the journal goes on: the beginning of a file.</summary>
+    /// <summary>Where the journal continues: the beginning of a file.</summary>
     public JournalPosition Position { get; }
 
     /// <summary>The file of <see cref="Position"/> exists and holds nothing yet.</summary>

@@ -33,7 +33,7 @@ internal sealed class TailRing
         Count++;
     }
 
-    /// <summary>Lets go of the stored form of the newest batches, now that the file has it.</summary>
+    /// <summary>Releases the stored form of the newest batches, now that they are in the file.</summary>
     public void DropStored(int count)
     {
         for (var i = Count - count; i < Count; i++)

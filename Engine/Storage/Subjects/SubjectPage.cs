@@ -66,7 +66,7 @@ internal sealed class SubjectPage
         return ~low;
     }
 
-    /// <summary>Whether a subject stands at an index, which need not be a valid one.</summary>
+    /// <summary>Whether the entry at an index is this subject. The index may be out of range.</summary>
     public bool HasAt(int index, ReadOnlySpan<byte> subject) =>
         (uint)index < (uint)Count && subject.StartsWith(Prefix) && RestAt(Starts[index]).SequenceEqual(subject[_prefixLength..]);
 

@@ -22,7 +22,7 @@ public sealed class ClientRequests
     /// <summary>The header with the status that HTTP would give.</summary>
     public const string StatusHeader = "Bayou-Status";
 
-    /// <summary>The header of an answer that goes on. Its value is the payload of a request to <see cref="Next"/>.</summary>
+    /// <summary>The header that says that more parts follow. Its value is the payload of a request to <see cref="Next"/>.</summary>
     public const string NextHeader = "Bayou-Next";
 
     public const string Next = "next";

@@ -153,7 +153,7 @@ public sealed record ConsumerConfigRequest : ConsumerRequest, IAccountRequest
     /// <inheritdoc cref="StreamConfigRequest.Config"/>
     public JsonObject? Config { get; init; }
 
-    /// <summary>The text is searched, since JetStream reads the names of fields in any case.</summary>
+    /// <summary>The JSON text is searched, since JetStream ignores the case of field names.</summary>
     bool IAccountRequest.NamesStreamForLetters => Config?.ToJsonString().Contains("\"bayou.dead_letters\":", StringComparison.Ordinal) == true;
 }
 

@@ -151,7 +151,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         };
         var page = await messages.ReadAsync(box.Channel, selection) ?? throw NoStream(box.Letters);
 
-        // The search also finds the text in a payload, and in any case.
+        // The search ignores case and also matches payloads, so each hit is checked.
         return ([.. page.Messages.Where(message => !box.Resent.Contains(message.Sequence) && DeadLetterHeaders.Read(message.Headers.Span) is { } origin
             && (origin.Stream, origin.Consumer) == (ChannelKey.Parse(box.Stream).Name, box.Consumer))], page);
     }

@@ -22,7 +22,7 @@ internal sealed class ListOrder<T, TColumn>(Func<T, IEnumerable<string?>> texts,
         return new ListPage<T>(query.Offset, query.Limit, found.Count, [.. sorted.ThenBy(columns[0].Value, Values).Skip(query.Offset).Take(query.Limit)]);
     }
 
-    /// <summary>A part of the text in any case, or a pattern such as <c>orders.*</c>.</summary>
+    /// <summary>A part of the text, ignoring case, or a pattern such as <c>orders.*</c>.</summary>
     private static bool Matches(string text, string search) => text.Contains(search, StringComparison.OrdinalIgnoreCase)
         || (search.AsSpan().ContainsAny('*', '>') && Wildcards.Covers(search, text));
 }

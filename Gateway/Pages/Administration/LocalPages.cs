@@ -11,7 +11,7 @@ internal sealed partial class LocalPages(AdministrationResponder responder, Time
     /// <summary>Shorter than a gateway waits for a grain.</summary>
     private static readonly TimeSpan LongestCall = TimeSpan.FromSeconds(5);
 
-    /// <summary>The answers that wait for their gateways, which limit their number. The call that works on one has taken it out.</summary>
+    /// <summary>The answers that wait for their gateways, which limit their number. An answer is removed while a call reads from it.</summary>
     private readonly ConcurrentDictionary<Guid, Relayed> _waiting = new();
 
     public async IAsyncEnumerable<AnswerPart> AnswerAsync(AdmittedRequest request)

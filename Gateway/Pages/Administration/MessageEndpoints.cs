@@ -77,7 +77,7 @@ public sealed record MessagesQuery : ContentsQuery, IAccountRequest
     /// <summary>Only those of a subject or pattern.</summary>
     public string? Subject { get; init; }
 
-    /// <summary>Only those whose payload or headers contain this, in any case.</summary>
+    /// <summary>Only those whose payload or headers contain this, ignoring case.</summary>
     public string? Text { get; init; }
 
     IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Channel = account.Qualify(Channel), Stream = account.Qualify(Stream) };

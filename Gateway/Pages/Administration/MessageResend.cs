@@ -105,7 +105,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
     }
 
-    /// <summary>Only what the server has put into a message may decide where it goes.</summary>
+    /// <summary>The target is taken only from parts that the server wrote, never from those of a publisher.</summary>
     private static bool IsOfServer(ShownMessage message) => !ReservedHeaders.IsFromClient(message.Headers.Span);
 
     /// <summary>Messages go to streams only, whose acks show that they have arrived, and never to the subjects of an API.</summary>

@@ -22,7 +22,7 @@ public record PagedQuery
 public abstract record ListQuery<TColumn> : PagedQuery
     where TColumn : struct, Enum
 {
-    /// <summary>A part of a name in any case, or a pattern with * and &gt;.</summary>
+    /// <summary>A part of a name, ignoring case, or a pattern with * and &gt;.</summary>
     public string? Search { get; init; }
 
     [UnknownChoice("There is no column")]

@@ -88,12 +88,12 @@ internal sealed record RegionsReport : Report
     public required IReadOnlyList<RegionOverview> Regions { get; init; }
 }
 
-/// <summary>Another cluster, with the lines between it and this server.</summary>
+/// <summary>Another cluster, with the connections between it and this server.</summary>
 internal sealed record RegionOverview
 {
     public required string Name { get; init; }
 
-    /// <summary>Whether this server has a line to it.</summary>
+    /// <summary>Whether this server is connected to it.</summary>
     public required bool InReach { get; init; }
 
     /// <summary>Why it is out of reach.</summary>
@@ -102,22 +102,22 @@ internal sealed record RegionOverview
     /// <summary>Whether the configuration names it; otherwise it was discovered.</summary>
     public required bool Configured { get; init; }
 
-    /// <summary>The server at the other end of the line.</summary>
+    /// <summary>The server at the other end of the connection.</summary>
     public string? Server { get; init; }
 
     /// <summary>The round trip of the line.</summary>
     public double? RttMillis { get; init; }
 
-    /// <summary>Number of its servers that have a line to this one.</summary>
+    /// <summary>Number of its servers that are connected to this one.</summary>
     public required int Inbound { get; init; }
 
     /// <summary>Bytes that wait for the line.</summary>
     public required long PendingBytes { get; init; }
 
-    /// <summary>Messages over the present line to it.</summary>
+    /// <summary>Messages sent over the current connection to it.</summary>
     public required long Sent { get; init; }
 
-    /// <summary>Messages over the present lines from it.</summary>
+    /// <summary>Messages received over the current connections from it.</summary>
     public required long Received { get; init; }
 
     /// <summary>Messages that found the line full.</summary>

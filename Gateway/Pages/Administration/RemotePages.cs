@@ -39,7 +39,7 @@ internal sealed partial class RemotePages(
 
         try
         {
-            // An action may be done although its answer is lost, so only reading begins again. It takes a new id, or it would go on with the second part.
+            // Only reads are retried: an action may have run although its answer was lost. A retry takes a new id, or it would get the second part.
             var grain = grains.GetGrain<IPageGrain>(identity.Id);
             return first is not null && kind != OperationKind.Action
                 ? await LeaderCalls.RetryAsync(time, () => grain.ReadAsync(id.Value = Chance.NewGuid(), first))

@@ -74,7 +74,7 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
         return ConfigChanges.Done($"Stream {name} is deleted, with {held} and {consumers}.");
     }
 
-    /// <summary>Null for a stream that exists and cannot answer.</summary>
+    /// <summary>Returns null if the stream exists but cannot answer now.</summary>
     private async Task<JsonNode?> ReadStateAsync(string name)
     {
         try

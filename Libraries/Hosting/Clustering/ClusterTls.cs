@@ -52,7 +52,7 @@ internal static class ClusterTls
         return connection => (settings.Now.CallsWithTls ? secure : plain)(connection);
     });
 
-    /// <summary>The way to <paramref name="next"/> through a handshake.</summary>
+    /// <summary>Returns a handler that does the TLS handshake, and then calls <paramref name="next"/>.</summary>
     private static ConnectionDelegate Secure(IConnectionBuilder connections, ConnectionDelegate next, Action<IConnectionBuilder> addTls)
     {
         var builder = new ConnectionBuilder(connections.ApplicationServices);

@@ -85,7 +85,7 @@ internal sealed partial class PeerAnnouncer(
 
         if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is not null)
         {
-            // It counts, or a server with a new disk would found an empty cluster meanwhile.
+            // This server is counted, or a server with a new disk would found an empty cluster meanwhile.
             census?.Add(peer.ServerId, peer.ServerName, RouteCensus.Takeover);
             return;
         }
@@ -96,7 +96,7 @@ internal sealed partial class PeerAnnouncer(
             return;
         }
 
-        // The releases without tickets take no part in a cluster that routes form.
+        // Releases that know no tickets cannot be members of a cluster that is formed by routes.
         if (!IsByRoutes && PeerDescription.LacksTickets(peer, description))
         {
             authenticator.Excuse(peer.ServerId, peer.ServerName, isGateway: PeerDescription.TextOf(description, PeerDescription.NodeKey) is null);
@@ -109,7 +109,7 @@ internal sealed partial class PeerAnnouncer(
 
         if (PeerDescription.NumberOf(description, PeerDescription.SharesKey) != 0 && PeerDescription.TextOf(description, RouteMesh.TicketKey) is null)
         {
-            // The description comes again at once, with the ticket.
+            // The peer sends its description again right away, this time with its ticket.
             census?.Add(peer.ServerId, announced.Node);
         }
         else if (announced.Node == NodeId)

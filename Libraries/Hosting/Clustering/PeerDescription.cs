@@ -49,7 +49,7 @@ internal static class PeerDescription
     /// <summary>A gateway that is a process of its own.</summary>
     public const string GatewayRole = "gateway";
 
-    /// <summary>The word of a server that waits for the files of nats-server to be taken over. It has no store yet, and is no peer.</summary>
+    /// <summary>Key for the state of a server that waits for the takeover of nats-server's files. It has no store yet, and is no peer.</summary>
     public const string TakeoverKey = "takeover";
 
     /// <summary>Whether the server's cluster has taken over those files.</summary>

@@ -25,7 +25,7 @@ internal static class LogCategories
 
     /// <summary>
     /// Whether a line is wanted. Debug and trace are two switches, not two steps: <c>-V</c> alone shows the protocol and
-    /// no debugging. Libraries speak up for errors only, or from information on under <c>-D</c>.
+    /// no debugging. Libraries log only errors, or also information and warnings under <c>-D</c>.
     /// </summary>
     public static bool IsEnabled(string category, LogLevel level, LoggingOptions options)
     {

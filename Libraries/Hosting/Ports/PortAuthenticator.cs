@@ -79,7 +79,7 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
 
     private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
 
-    /// <summary>Keeps a caller in its slot until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
+    /// <summary>Holds a caller in the queue of new connections until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
     private async Task ReceiveAsync(ISocket caller, Func<Task<Action?>> listen)
     {
         var place = _handshakes.Enter(caller.Dispose);

@@ -117,7 +117,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 
     /// <summary>
     /// Names the setting behind a difference that nats-server takes in a reload, but that decides which parts a Bayou server is made of; null for any other.
-    /// A member of a JetStream cluster does not leave it this way.
+    /// A reload cannot take a server out of its JetStream cluster.
     /// </summary>
     private static string? FindRestartReason(string name, ServerOptions old, ServerOptions @new)
     {
@@ -126,7 +126,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
         {
             "Cluster.Tls" or "Gateway.Cluster.Tls" => "cluster.tls",
 
-            // Connections that were made in plain would stay so.
+            // Existing connections without TLS would stay unencrypted.
             "Cluster.Tls.Mode" or "Gateway.Cluster.Tls.Mode" when old.Cluster.Tls is { Mode: ClusterTlsMode.Accept } => "cluster.tls.mode",
             _ when name.StartsWith("Gateway.Leaves.", StringComparison.Ordinal) && !old.Gateway.Leaves.IsUsed => "leafnodes",
             _ when name.StartsWith("Gateway.SuperCluster.", StringComparison.Ordinal)

@@ -16,7 +16,7 @@ namespace Bayou.Hosting.Configuration.Language;
 /// float   = '-'? digit+ '.' digit+
 /// date    = YYYY-MM-DDThh:mm:ssZ
 /// </code>
-/// Quotes may be those that word processors and web pages make of them.
+/// Curved quotes, as word processors and web pages produce them, count as quotes.
 /// </summary>
 internal sealed class ConfigLexer(ConfigCursor cursor)
 {
@@ -34,7 +34,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         isQuoted = IsAtQuote;
         if (isQuoted)
         {
-            // nats-server takes a key as it stands, backslashes too. Only what JSON writers make of other characters is decoded.
+            // nats-server takes a key as it stands, backslashes too. Only the escapes that JSON writers produce are decoded.
             var isJson = cursor.Current == '"';
             var key = ReadRaw(cursor.Take());
             return isJson && key.Contains("\\u", StringComparison.Ordinal) ? DecodeKey(key) : key;
@@ -120,7 +120,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            // No JSON writer has made this key, so its backslashes stand for themselves.
+            // The key is not valid JSON, so its backslashes are taken literally.
             return key;
         }
     }

@@ -29,7 +29,7 @@ internal sealed record ConfigMap : ConfigValue
     public ConfigEntry? Find(string key) =>
         _entries.Find(entry => string.Equals(entry.Key, key, StringComparison.Ordinal));
 
-    /// <summary>The last entry with this name in any case.</summary>
+    /// <summary>The last entry with this name, ignoring case.</summary>
     public ConfigEntry? FindIgnoringCase(string key) =>
         _entries.FindLast(entry => string.Equals(entry.Key, key, StringComparison.OrdinalIgnoreCase));
 }

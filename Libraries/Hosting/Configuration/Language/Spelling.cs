@@ -6,7 +6,7 @@ internal static class Spelling
     /// <summary>Longer words are no typing errors of a name, and would take long to compare.</summary>
     private const int MaxLength = 64;
 
-    /// <summary>The name that is one slip of the fingers away from a word or, for a long word, two; null if there is none.</summary>
+    /// <summary>The name that differs from a word by one typo, or by two if the word is long; null if there is none.</summary>
     public static string? Nearest(string word, IEnumerable<string> names) => word.Length is < 3 or > MaxLength ? null : names
         .Select(name => (Name: name, Distance: Distance(word.ToUpperInvariant(), name.ToUpperInvariant())))
         .Where(one => one.Name.Length > 2 && one.Distance <= (word.Length < 6 ? 1 : 2))

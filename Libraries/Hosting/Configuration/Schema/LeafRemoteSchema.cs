@@ -159,7 +159,7 @@ internal static class LeafRemoteSchema
             }
             else if (text.Length == 0 || text.Contains("://:", StringComparison.Ordinal) || text.Contains(',', StringComparison.Ordinal))
             {
-                // Templates leave these, and nats-server starts with them.
+                // Templates often leave such empty values, and nats-server starts with them.
                 reader.Report.AddWarning(entry.Location, $"URL number {index + 1} of a remote has no effect: it must name one host");
             }
             else

@@ -1,6 +1,6 @@
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary>The options of one block, found by name or alias in any case.</summary>
+/// <summary>The options of one block, found by name or alias, ignoring case.</summary>
 /// <typeparam name="T">What the options set.</typeparam>
 internal sealed class OptionSchema<T> : IOptionNames
 {

@@ -81,7 +81,7 @@ internal static class SuperClusterSchema
     {
         foreach (var (index, text) in reader.ReadStrings(entry, mayBeEmpty: true).Index())
         {
-            // As in nats-server, the scheme means nothing.
+            // As in nats-server, the scheme of the URL is ignored.
             if (RouteUrl.TryParse(text.Split("://", 2)[^1], out var url, SuperClusterOptions.DefaultPort))
             {
                 remote = remote with { Urls = [.. remote.Urls, url] };
