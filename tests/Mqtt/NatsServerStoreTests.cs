@@ -26,9 +26,18 @@ public sealed class NatsServerStoreTests
         await streams.PublishAsync("$MQTT.rmsgs.state", "retained", headers: new NatsHeaders { ["Nmqtt-RTopic"] = "state", ["Nmqtt-RFlags"] = "3" });
         await streams.PublishAsync("$MQTT.rmsgs.state.older", """{"origin":"x","subject":"state.older","msg":"b2xk","flags":1}""");
 
-        await streams.CreateStreamAsync(new StreamConfig("$MQTT_sess", ["$MQTT.sess.>"]) { MaxMsgsPerSubject = 1 });
-        await streams.PublishAsync(
-            "$MQTT.sess.hash", """{"origin":"x","id":"device","subs":{"v1//0.*":1,"live":0},"cons":{"v1//0.*":{"durable_name":"hash_one"}}}""");
+        await streams.CreateStreamAsync(new StreamConfig("$MQTT_sess", ["$MQTT.sess.>"])
+        {
+            MaxMsgsPerSubject = 1,
+            Description = "Taken over from nats-server. Deleted when its sessions have moved.",
+        });
+        await streams.PublishAsync("$MQTT.sess.hash", """
+            {"origin":"x","id":"device","subs":{"v1//0.*":1,"live":0},"cons":{"v1//0.*":{"durable_name":"hash_one"}},
+             "pubrel":{"filter_subject":"$MQTT.out.pubrel.hash"}}
+            """);
+        await streams.CreateStreamAsync(new StreamConfig("$MQTT_out", ["$MQTT.out.>"]));
+        await streams.PublishAsync("$MQTT.out.pubrel.other", "", headers: new NatsHeaders { ["Nmqtt-PubRel"] = "2" });
+        await streams.PublishAsync("$MQTT.out.pubrel.hash", "", headers: new NatsHeaders { ["Nmqtt-PubRel"] = "1" });
         await first.StopAsync();
         await File.WriteAllTextAsync(directory.File("mqtt.conf"), $"mqtt {{ listen: \"127.0.0.1:{port}\" }}");
         await using var second = await ServerProcess.StartAsync(launch with { Flags = ["-js", "-c", directory.File("mqtt.conf")] });
@@ -36,10 +45,16 @@ public sealed class NatsServerStoreTests
         using var device = await ConnectAsync(port, Hello.Lasting() with { Id = "device" });
         using var publisher = await ConnectAsync(port);
         await publisher.PublishAsync("v1.0/b", "new");
+        await device.ExpectAckAsync(PubRel, 1);
+        await device.AckAsync(PubComp, 1);
         var waiting = await device.ReceiveAsync();
         Assert.Equal((true, "v1.0/a", "waiting", 1, "new"), (device.HasSession, waiting.Topic, waiting.Payload, waiting.Qos, await device.TakeAsync()));
         await device.SubscribeAsync("state/#", 2);
         var retained = await device.ReceiveAsync();
         Assert.Equal(("retained", 1, "old"), (retained.Payload, retained.Qos, await device.TakeAsync()));
+
+        await using var later = new NatsClient(new NatsOpts { Url = $"nats://127.0.0.1:{launch.Port}", RequestTimeout = Timeouts.Long });
+        await Eventually.HoldsAsync(async () => (await later.RequestAsync<string>("$JS.API.STREAM.NAMES")).Data!
+            .Contains("""["$MQTT_log","$MQTT_rmsgs","$MQTT_sessions"]""", StringComparison.Ordinal));
     }
 }

@@ -17,12 +17,15 @@ namespace Bayou.Gateway.JetStream.Snapshots;
 /// </summary>
 public static class ImportedSettings
 {
+    /// <summary>Marks the stream of nats-server's MQTT sessions as taken over, which tells it from one that a running nats-server keeps here.</summary>
+    internal const string FormerSessions = "Taken over from nats-server. Deleted when its sessions have moved.";
+
     /// <param name="stream">The stream as nats-server had it.</param>
     /// <param name="note">Takes each setting that will behave differently.</param>
     /// <exception cref="InvalidDataException">The stream cannot be served as it is.</exception>
     public static StreamSettings Of(NatsStream stream, Action<string> note)
     {
-        var given = Read<StreamConfig>(stream.Description, "template_owner");
+        var given = AdaptToMqtt(stream.Name, Read<StreamConfig>(stream.Description, "template_owner"));
 
         // An existing stream may have settings that a new one must not: updates allow more, and earlier versions accepted more subjects and transforms.
         var settled = given with { Sealed = false, MirrorDirect = given is { MirrorDirect: true, Mirror: not null } };
@@ -81,6 +84,14 @@ public static class ImportedSettings
 
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
     public static string IdOf(string server) => SubjectNames.Hash(server);
+
+    /// <summary>The stream of retained messages stays in use, so it gets the settings with which Bayou would have created it.</summary>
+    private static StreamConfig AdaptToMqtt(string name, StreamConfig config) => name switch
+    {
+        "$MQTT_rmsgs" => config with { AllowDirect = true, AllowTtl = true },
+        "$MQTT_sess" => config with { Description = FormerSessions },
+        _ => config,
+    };
 
     private static bool IsOfLocalCopy(ConsumerConfig config, string account, string? domain) => config.Sourcing && Array.Exists<string>(
         ["_nats.mirror.", "_nats.src."],

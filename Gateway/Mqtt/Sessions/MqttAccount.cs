@@ -52,6 +52,9 @@ internal sealed partial class MqttAccount : IDisposable
 
     public Sweeper Sweeper { get; }
 
+    private NatsServerSessions FormerSessions =>
+        new(Stores, name => _api.Streams.Account.FindInCatalog(name) is { } stream ? new MqttStream(stream, Stores.Publishers, _services) : null);
+
     /// <summary>Completes when clients can be served.</summary>
     public Task PrepareAsync() => _isPrepared ? Task.CompletedTask : _prepare.CallAsync();
 
@@ -68,14 +71,12 @@ internal sealed partial class MqttAccount : IDisposable
 
     private async Task<bool> MoveSessionsAsync()
     {
-        if (!_isPrepared && await new NatsServerSessions(Stores, Open).MoveAsync() is > 0 and var count)
+        if (!_isPrepared && await FormerSessions.MoveAsync() is > 0 and var count)
         {
             LogMoved(_services.Logger, count, Stores.Account.Name);
         }
 
         return _isPrepared = true;
-
-        MqttStream? Open(string name) => _api.Streams.Account.FindInCatalog(name) is { } stream ? new MqttStream(stream, Stores.Publishers, _services) : null;
     }
 
     private async Task SweepAsync(CancellationToken stopping)
@@ -88,6 +89,7 @@ internal sealed partial class MqttAccount : IDisposable
                 Shares.Tend();
                 await Sweeper.SweepAsync();
                 await Shares.UpgradeAsync();
+                await FormerSessions.DeleteStreamsAsync(_api);
                 failures = 0;
             }
             catch (Exception exception)

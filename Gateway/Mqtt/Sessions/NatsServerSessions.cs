@@ -1,6 +1,10 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -20,12 +24,18 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
 {
     public const string StreamName = "$MQTT_sess";
 
+    private const string MessagesName = "$MQTT_msgs";
+    private const string IncomingName = "$MQTT_qos2in";
+    private const string ReleasesName = "$MQTT_out";
     private const int PageLength = 256;
+
+    /// <summary>nats-server counts packet ids from 1 and does not store the last. Ours go on far from those that a client may still hold.</summary>
+    private const ushort LastId = 1 << 15;
 
     /// <summary>Returns the number of sessions that were moved.</summary>
     public async Task<int> MoveAsync()
     {
-        var (count, messages) = (0, open("$MQTT_msgs"));
+        var (count, messages) = (0, open(MessagesName));
         await DrainAsync(open(StreamName), async stored =>
         {
             if (await TryMoveAsync(stored, messages))
@@ -35,8 +45,30 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
         });
 
         // Messages of QoS 2 that their publishers had not released. nats-server passes them on only then.
-        await DrainAsync(open("$MQTT_qos2in"), PassOnAsync);
+        await DrainAsync(open(IncomingName), PassOnAsync);
         return count;
+    }
+
+    /// <summary>Deletes the streams that a takeover has brought, after <see cref="MoveAsync"/>. The marked one goes last, in case of a crash.</summary>
+    /// <exception cref="IOException">One of them cannot be deleted.</exception>
+    public async Task DeleteStreamsAsync(JetStreamApi api)
+    {
+        // Sessions that a restore has brought since the move are still to be moved, at the next start.
+        if (open(StreamName) is not { } sessions || !sessions.Settings.Allows(StreamUse.Read)
+            || SettingsCodec.ConfigOf(sessions.Settings).Description != ImportedSettings.FormerSessions
+            || (await sessions.ScanAsync([], after: 0, count: 1)).Messages is not [])
+        {
+            return;
+        }
+
+        foreach (var name in (string[])[MessagesName, IncomingName, ReleasesName, StreamName])
+        {
+            // Another server may have been quicker.
+            if (JsonNode.Parse(await api.RequestAsync($"STREAM.DELETE.{name}", []))?["error"] is { } error && (int?)error["code"] != 404)
+            {
+                throw new IOException($"the stream {name} of nats-server cannot be deleted: {error["description"]}");
+            }
+        }
     }
 
     private static async Task DrainAsync(MqttStream? stream, Func<StoredMessage, Task> take)
@@ -74,6 +106,8 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
                 Expiry = SessionRecord.Forever,
                 Left = stores.Sessions.Now,
                 Log = stores.Log.Id,
+                Sent = await ReadReleasesAsync(session),
+                LastId = LastId,
                 Subscriptions = [.. subscriptions, SessionSubscription.InboxOf(key, since: 0)],
             });
             foreach (var consumer in messages is null ? [] : consumers)
@@ -88,6 +122,32 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
         }
 
         return isKept;
+    }
+
+    /// <summary>The deliveries of QoS 2 that wait for their PUBREL. The client holds their packet ids until it has come.</summary>
+    private async Task<DeliveryRecord[]> ReadReleasesAsync(JsonElement session)
+    {
+        if (open(ReleasesName) is not { } releases || !session.TryGetProperty("pubrel", out var consumer)
+            || !consumer.TryGetProperty("filter_subject", out var subject))
+        {
+            return [];
+        }
+
+        var (ids, after) = (new List<ushort>(), 0UL);
+        while (await releases.ScanAsync([subject.GetString()!], after, PageLength) is { Messages: [.., var last] } page)
+        {
+            foreach (var message in page.Messages)
+            {
+                if (ushort.TryParse(HeaderBlock.Find(message.Headers, "Nmqtt-PubRel"u8), CultureInfo.InvariantCulture, out var id) && id > 0)
+                {
+                    ids.Add(id);
+                }
+            }
+
+            after = last.Sequence;
+        }
+
+        return [.. ids.Distinct().Select(static id => new DeliveryRecord(id, Sequence: 0, Qos: 2, IsReleased: true))];
     }
 
     /// <summary>nats-server keeps a filter as its pattern.</summary>
