@@ -16,13 +16,21 @@ namespace Bayou.Grains.Importing;
 /// <summary>Adds the streams of a nats-server.</summary>
 public sealed partial class ImportWriter
 {
-    /// <summary>Adds streams with their messages and consumers.</summary>
+    /// <summary>Reads and converts the messages of a stream as <see cref="AddStreams"/> does, and writes nothing.</summary>
+    public static StreamTally Rehearse(ImportedStream stream, long now, Action<Damage> report)
+    {
+        var filler = new StreamFiller(store: null, group: default, stream, new RecordEncryption(cipher: null, static _ => false), FoundingIndex, Term);
+        filler.Fill(now, report, static _ => { });
+        return filler.Tally;
+    }
+
+    /// <summary>Adds streams with their messages and consumers, and returns their counts.</summary>
     /// <param name="streams">All streams, since mirrors refer to their origins.</param>
     /// <param name="now">The time in Unix nanoseconds, by which messages and their ids have expired or not.</param>
     /// <param name="report">Takes what cannot be read or stored, and is left out.</param>
     /// <param name="advance">Takes the bytes of the messages that were added since its last call; it may throw to end the import.</param>
     /// <exception cref="SourceException">A stream cannot be created beside the others.</exception>
-    public void AddStreams(IReadOnlyList<ImportedStream> streams, long now, Action<Damage> report, Action<long> advance)
+    public IReadOnlyList<StreamTally> AddStreams(IReadOnlyList<ImportedStream> streams, long now, Action<Damage> report, Action<long> advance)
     {
         Raise(streams.Select(stream => LevelOf(stream.Settings)).Append(FormatLevels.CurrentJetStream).Max());
         Raise(streams.SelectMany(static stream => stream.Consumers).Select(static consumer => FormatLevels.Of(consumer.Settings)).DefaultIfEmpty().Max());
@@ -30,10 +38,12 @@ public sealed partial class ImportWriter
         var created = streams.ToDictionary(
             static stream => stream.Settings.Name, stream => (Stream: stream, Group: Create(stream.Settings)), StringComparer.Ordinal);
         var filled = new Dictionary<GroupId, (ChannelStateMachine Machine, ulong Index)>();
+        var tallies = new List<StreamTally>();
         foreach (var (stream, group) in created.Values)
         {
             var filler = new StreamFiller(_store, group, stream, encryption, FoundingIndex, Term);
             filled[group] = (filler.Fill(now, report, advance), filler.Index);
+            tallies.Add(filler.Tally);
         }
 
         foreach (var (stream, group) in created.Values)
@@ -81,6 +91,8 @@ public sealed partial class ImportWriter
             var groups = new Home { Groups = { home.Select(static one => one.Group.Value) } };
             _metadata.Apply(new MetadataCommand { PutRow = new PutRow { Key = MetadataStateMachine.HomePrefix + home.Key, Value = groups.ToByteString() } });
         }
+
+        return tallies;
     }
 
     /// <summary>

@@ -15,9 +15,10 @@ namespace Bayou.Grains.Importing;
 
 /// <summary>
 /// Writes the messages of one of nats-server's streams into an empty channel, as the batches that a leader would have stamped. A batch has one time, so each
-/// message gets its own. A message that is gone, and whose id publishers may still repeat, is stored without content and then removed.
+/// message gets its own. A message that is gone, and whose id publishers may still repeat, is stored without content and then removed. Without a
+/// store it does all but the writing, for a dry run.
 /// </summary>
-internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStream stream, RecordEncryption encryption, ulong index, ulong term)
+internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStream stream, RecordEncryption encryption, ulong index, ulong term)
 {
     /// <summary>Most sequences that one gap may cover. Gaps are written too, and no limit of bytes counts them.</summary>
     private const ulong MaxGap = 1UL << 44;
@@ -34,9 +35,13 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
     private readonly List<RecordBatch> _run = [];
     private byte[] _runBuffer = [];
     private int _runLength;
+    private long _found;
+    private long _expired;
 
     /// <summary>The log index of the last batch.</summary>
     public ulong Index { get; private set; } = index;
+
+    public StreamTally Tally => new(stream, _found, _expired, _machine.MessageCount, _machine.LastSequence);
 
     /// <summary>Writes the messages, and returns the state of the channel after them.</summary>
     public ChannelStateMachine Fill(long now, Action<Damage> report, Action<long> advance)
@@ -52,10 +57,11 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
         }
 
         var (windowStart, bytes) = (UnixTime.Add(now, -stream.Settings.DuplicateWindow), 0L);
-        messages.Read(
+        _expired = messages.Read(
             now,
             (in record, isGone) =>
             {
+                _found += isGone ? 0 : 1;
                 if (Take(record, isGone, windowStart) is not RecordFault.None and var fault)
                 {
                     report(new Damage($"stream {stream.Source}", (long)record.Sequence, $"the message cannot be stored: {fault.Describe()}"));
@@ -85,7 +91,7 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
         }
 
         // The leader gives up the trimmed messages when the duplicate window has passed.
-        store.OpenLog(group).TrimTo(_machine.FirstSequence, kept: 1);
+        store?.OpenLog(group).TrimTo(_machine.FirstSequence, kept: 1);
         return _machine;
     }
 
@@ -127,7 +133,7 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
         if (_machine.LastSequence == 0 && first > 1)
         {
             _machine.Apply(new ChannelCommand { StartAt = new StartAt { FirstSequence = first } });
-            store.OpenLog(group).SkipTo(first);
+            store?.OpenLog(group).SkipTo(first);
         }
     }
 
@@ -178,7 +184,7 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
     /// <summary>Gives the gathered batches to the store, and makes room for the next ones.</summary>
     private void Flush(int nextBytes)
     {
-        store.Import(group, CollectionsMarshal.AsSpan(_run), Index + 1);
+        store?.Import(group, CollectionsMarshal.AsSpan(_run), Index + 1);
         Index += (ulong)_run.Count;
         _run.Clear();
         ArrayPool<byte>.Shared.Return(_runBuffer);

@@ -23,6 +23,12 @@ internal sealed record ImportArguments
         HelpName = "source",
     };
 
+    private static readonly Option<string?> RegionOption = new("--region")
+    {
+        Description = "Import only the streams of this cluster of a super-cluster of nats-servers. Give a --from for each server of all its clusters.",
+        HelpName = "name",
+    };
+
     private static readonly Option<string?> RaftLogOption = new("--raft-log")
     {
         Description = "Directory of the Raft log, the log_path of the old server, if it was part of a cluster.",
@@ -65,6 +71,8 @@ internal sealed record ImportArguments
     /// <summary>Where the database of a SQL store is; null if the store is in files.</summary>
     public string? FromSql { get; init; }
 
+    public string? Region { get; init; }
+
     public string? RaftLog { get; init; }
 
     public string? KeyFile { get; init; }
@@ -104,6 +112,7 @@ internal sealed record ImportArguments
         {
             Directories = parsed.GetValue(FromOption) ?? [],
             FromSql = parsed.GetValue(FromSqlOption),
+            Region = parsed.GetValue(RegionOption),
             RaftLog = parsed.GetValue(RaftLogOption),
             KeyFile = parsed.GetValue(KeyFileOption),
             CrcPolynomial = parsed.GetValue(CrcPolynomialOption),
@@ -128,8 +137,8 @@ internal sealed record ImportArguments
             TreatUnmatchedTokensAsErrors = false,
         };
         foreach (
-            var option in (Option[])[FromOption, FromSqlOption, RaftLogOption, KeyFileOption, CrcPolynomialOption, DryRunOption, SkipDamagedOption,
-                NotEncryptedOption])
+            var option in (Option[])[FromOption, FromSqlOption, RegionOption, RaftLogOption, KeyFileOption, CrcPolynomialOption, DryRunOption,
+                SkipDamagedOption, NotEncryptedOption])
         {
             command.Options.Add(option);
         }

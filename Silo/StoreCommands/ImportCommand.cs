@@ -69,6 +69,11 @@ internal static class ImportCommand
             return null;
         }
 
+        if (import.Region is not null)
+        {
+            return "--region is for the directories of a super-cluster of nats-servers.";
+        }
+
         await using var target = import.DryRun ? null : await ImportTargets.CreateAsync(options);
         var key = KeyOf(import, environment);
         var plan = ImportPlan.Make(report => Open(import, key, report), options.Streaming, TimeProvider.System.GetUtcNow());

@@ -30,7 +30,7 @@ internal static class NatsImport
         await using var target = import.DryRun ? null
             : options.Streaming.Store == StoreKind.File ? new StagedStore(options.Streaming.Directory)
             : await ImportTargets.CreateAsync(options);
-        var takeover = new StoreTakeover(options, new TakeoverLog(output.WriteLine, output.WriteLine));
+        var takeover = new StoreTakeover(options, new TakeoverLog(output.WriteLine, output.WriteLine)) { Region = import.Region };
         await takeover.RunAsync(files, target, TakeoverOccasion.Command, CancellationToken.None);
         if (target is null)
         {

@@ -87,6 +87,12 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
         }
     }
 
+    /// <summary>The folder of a stream, if one of its blocks has content. Needs no key.</summary>
+    internal NatsFolder? FindFilledFolder(string account, string name) =>
+        StreamsOf(account).Open(name) is var folder && BlockFile.AllIn(folder.Open("msgs"), name, KeysOf(account)).Exists(static block => block.Length > 0)
+            ? folder
+            : null;
+
     /// <summary>Reads a consumer in the folder <c>obs</c> of its stream; null if there is none that can be read.</summary>
     internal NatsConsumer? ReadConsumer(NatsFolder consumers, string account, string stream, string name)
     {

@@ -53,13 +53,14 @@ public sealed class StreamMessages
     /// <param name="now">Messages beyond the stream's age limit at this time, in Unix nanoseconds, are gone.</param>
     /// <param name="take">Takes the messages.</param>
     /// <param name="report">Takes what cannot be read.</param>
-    public void Read(long now, MessageHandler take, Action<Damage> report)
+    /// <returns>The number of messages that are gone only because of their age.</returns>
+    public long Read(long now, MessageHandler take, Action<Damage> report)
     {
         _damage.ForEach(report);
 
         // With TTLs a message may live for ever or leave a marker, so its age is left to the server.
         var oldest = _maxAge > 0 && !_hasTtls ? now - _maxAge : long.MinValue;
-        var last = 0UL;
+        var (last, expired) = (0UL, 0L);
         foreach (var (file, block) in LoadAll(_blocks))
         {
             block.Damage.ForEach(report);
@@ -70,7 +71,10 @@ public sealed class StreamMessages
                 if (record.IsMessage && record.Sequence > last && record.Sequence <= LastSequence)
                 {
                     last = record.Sequence;
-                    take(record, last < first || record.Timestamp < oldest || _index.Deleted.Contains(last));
+                    var isDeleted = last < first || _index.Deleted.Contains(last);
+                    var isExpired = !isDeleted && record.Timestamp < oldest;
+                    expired += isExpired ? 1 : 0;
+                    take(record, isDeleted || isExpired);
                 }
             }
 
@@ -80,6 +84,8 @@ public sealed class StreamMessages
                 report(file.DamageAt(file.Length, $"it ends before message {known.Last}"));
             }
         }
+
+        return expired;
     }
 
     /// <summary>The next time of each schedule, by the sequence of its message. They are saved now and then, so after a kill a time may have passed.</summary>

@@ -11,11 +11,15 @@ internal sealed class Assignments
     private const int MaxConsumerBytes = 16 << 20;
 
     private readonly SortedDictionary<string, AssignedStream> _streams = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _removed = new(StringComparer.Ordinal);
     private byte[]? _expanded;
 
     public IEnumerable<AssignedStream> Streams => _streams.Values;
 
     public bool Has(string account, string stream) => _streams.ContainsKey(KeyOf(account, stream));
+
+    /// <summary>Whether the log shows the deletion of a stream. Those before its snapshot have left no trace.</summary>
+    public bool HasRemoved(string account, string stream) => _removed.Contains(KeyOf(account, stream));
 
     /// <exception cref="InvalidDataException">The entry is malformed, or of an unknown kind.</exception>
     public void Apply(LogEntry entry)
@@ -39,6 +43,7 @@ internal sealed class Assignments
                 break;
             case Operation.RemoveStream:
                 _streams.Remove(ofStream);
+                _removed.Add(ofStream);
                 break;
             case Operation.AssignConsumer or Operation.AssignCompressedConsumer:
                 owner?.Consumers[fields.Text("name")] = Assignment.Of(fields, "consumer");
@@ -111,8 +116,14 @@ internal sealed record AssignedStream(string Account, string Name, Assignment As
 /// <summary>The settings of a stream or a consumer, and its Raft group, which has a log only if it has several peers.</summary>
 internal sealed record Assignment(Description Description, string Group, IReadOnlyList<string> Peers)
 {
+    /// <summary>The name of the cluster that has the group.</summary>
+    public string Region { get; private init; } = "";
+
     public static Assignment Of(JsonElement fields, string settings) => new(
         new Description(fields.Field(settings), fields.Time("created")),
         fields.Field("group").Text("name"),
-        [.. fields.Field("group").Field("peers").Items().Select(static peer => peer.ValueKind == JsonValueKind.String ? peer.GetRawText()[1..^1] : "")]);
+        [.. fields.Field("group").Field("peers").Items().Select(static peer => peer.ValueKind == JsonValueKind.String ? peer.GetRawText()[1..^1] : "")])
+    {
+        Region = fields.Field("group").Text("cluster"),
+    };
 }

@@ -19,6 +19,9 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     /// <summary>Number of servers that the cluster had.</summary>
     public int Size { get; } = servers.Max(static server => PeersOf(server).Count);
 
+    /// <summary>The one cluster of a super-cluster whose streams are read; null for all.</summary>
+    public string? Region { get; init; }
+
     private bool IsComplete => servers.Count >= Size;
 
     /// <summary>The ids of the servers that a server has known as its cluster, its own included.</summary>
@@ -35,19 +38,27 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         }
     }
 
-    /// <exception cref="SourceException">The keys do not fit, or the log of the metadata cannot be read.</exception>
+    /// <exception cref="SourceException">The keys do not fit, the log of the metadata cannot be read, or the region has no streams.</exception>
     public IEnumerable<NatsStream> ReadStreams()
     {
-        var assignments = ReadAssignments();
+        var (assignments, current) = ReadAssignments();
         foreach (var server in servers)
         {
             foreach (var (account, name) in server.StreamNames.Where(stream => !assignments.Has(stream.Account, stream.Stream)))
             {
-                note($"Stream {account} > {name} in {server.Name} is left out: the cluster has deleted it");
+                // A server that lags may have missed a deletion. One that has the whole log would have removed the folder.
+                if (current.Contains(server) && !assignments.HasRemoved(account, name) && server.FindFilledFolder(account, name) is { } folder)
+                {
+                    report(folder.DamageIn(Description.File, $"files of stream {name} are not used, since the cluster's metadata does not name it"));
+                }
+                else
+                {
+                    note($"Stream {account} > {name} in {server.Name} is left out: the cluster has deleted it");
+                }
             }
         }
 
-        return assignments.Streams.Select(Read);
+        return (Region is null ? assignments.Streams : OfRegion(assignments)).Select(Read);
     }
 
     /// <summary>
@@ -110,18 +121,36 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         return !hasFilter;
     }
 
-    private Assignments ReadAssignments()
+    private IEnumerable<AssignedStream> OfRegion(Assignments assignments)
+    {
+        var regions = assignments.Streams.ToLookup(static stream => stream.Assignment.Region, StringComparer.Ordinal);
+        if (!regions.Contains(Region!))
+        {
+            throw new SourceException($"Cluster {Region} has no streams. Those that have some: {string.Join(", ", regions.Select(static one => one.Key))}.");
+        }
+
+        foreach (var stream in assignments.Streams.Where(stream => stream.Assignment.Region != Region))
+        {
+            note($"Stream {stream.Account} > {stream.Name} is left to cluster {stream.Assignment.Region}");
+        }
+
+        return regions[Region!];
+    }
+
+    /// <summary>Reads the furthest log of the metadata, and finds the servers that have all of it.</summary>
+    private (Assignments Assignments, List<NatsDirectory> Current) ReadAssignments()
     {
         var (assignments, furthest) = (new Assignments(), servers[0]);
         try
         {
-            (furthest, var log) = servers.Select(static server => (server, Log: OpenLog(server, NatsDirectory.MetaGroup)!)).MaxBy(static copy => copy.Log.End);
+            var copies = servers.Select(static server => (Server: server, Log: OpenLog(server, NatsDirectory.MetaGroup)!)).ToList();
+            (furthest, var log) = copies.MaxBy(static copy => copy.Log.End);
             foreach (var entry in log.Read(report))
             {
                 assignments.Apply(entry);
             }
 
-            return assignments;
+            return (assignments, [.. copies.Where(copy => copy.Log.End == log.End).Select(static copy => copy.Server)]);
         }
         catch (InvalidDataException exception)
         {

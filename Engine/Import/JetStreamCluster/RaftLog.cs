@@ -20,6 +20,9 @@ internal sealed class RaftLog
     private const byte OldSnapshot = 1;
     private const byte Snapshot = 6;
 
+    /// <summary>The highest type of entry that nats-server 2.14 has.</summary>
+    private const byte NewestType = 7;
+
     private readonly NatsFolder _folder;
     private readonly List<BlockFile> _blocks;
     private readonly ulong _snapshotIndex;
@@ -114,9 +117,13 @@ internal sealed class RaftLog
         reader.Read(PeerIdBytes + (4 * sizeof(ulong)));
         for (var count = reader.ReadUInt16(); count > 0; count--)
         {
-            if (reader.Read(reader.ReadUInt32()) is [(Normal or OldSnapshot or Snapshot) and var type, .. var data])
+            switch (reader.Read(reader.ReadUInt32()))
             {
-                entries.Add(new LogEntry(data.ToArray(), type != Normal));
+                case [(Normal or OldSnapshot or Snapshot) and var type, .. var data]:
+                    entries.Add(new LogEntry(data.ToArray(), type != Normal));
+                    break;
+                case [> NewestType and var unknown, ..]:
+                    throw new InvalidDataException($"it has an entry of type {unknown}, which is not known");
             }
         }
 

@@ -21,6 +21,9 @@ internal sealed class ClusterTakeover
     private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReminderPause = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a server waits for others that may be in another region, from where no route will ever bring them.</summary>
+    private static readonly TimeSpan RegionPatience = TimeSpan.FromMinutes(1);
+
     private readonly ServerOptions _options;
     private readonly LocalFiles _files;
     private readonly TakeoverPeers _peers;
@@ -29,6 +32,9 @@ internal sealed class ClusterTakeover
 
     /// <summary>Describes this server to the others; the host must have it before its routes start.</summary>
     public IRouteInfoExtension Description => _peers;
+
+    /// <summary>The files do not say in which cluster a server was. But a gateway, and more servers than routes, suggest that some were in another.</summary>
+    private bool MaySpanRegions => _options.Gateway.SuperCluster.IsUsed && _peers.Count > _options.Gateway.Cluster!.Routes.Count;
 
     /// <summary>Null unless the files are those of a server in a cluster, and this server is to be in one too.</summary>
     /// <exception cref="SourceException">The others could not tell which server this one is.</exception>
@@ -48,6 +54,7 @@ internal sealed class ClusterTakeover
     /// <param name="host">The services of a host that has the server's routes.</param>
     /// <param name="log">Takes what happens.</param>
     /// <param name="cancellation">Ends the takeover, and leaves no store.</param>
+    /// <exception cref="SourceException">The files are refused, or are those of a super-cluster.</exception>
     public async Task RunAsync(IServiceProvider host, TakeoverLog log, CancellationToken cancellation)
     {
         var (mesh, time) = (host.GetRequiredService<RouteMesh>(), host.GetRequiredService<TimeProvider>());
@@ -55,12 +62,21 @@ internal sealed class ClusterTakeover
         using var exchange = new FileExchange(host.GetRequiredService<AccountTable>(), _peers.Name, _files);
         using var timer = new PeriodicTimer(LookPause, time);
         var (looks, told, toldAt) = (0, "", time.GetTimestamp());
+        long? lackingSince = null;
 
         // The note of a store that was removed.
         TakeoverNote.Delete(_options.Streaming.Directory);
         while (await timer.WaitForNextTickAsync(cancellation) && _peers.Met is null)
         {
             var outlook = _peers.Look();
+            lackingSince = outlook.LacksServers && MaySpanRegions ? lackingSince ?? time.GetTimestamp() : null;
+            if (lackingSince is { } since && time.GetElapsedTime(since) >= RegionPatience)
+            {
+                throw new SourceException(
+                    $"Some of the {_peers.Count} servers that shared this JetStream have not come over the routes in a minute, and nothing was written. "
+                        + "A start cannot take over a super-cluster: bring the directories of all its servers to one machine, and run \"bayou import "
+                        + $"--region {_options.Gateway.SuperCluster.Name}\" with a --from for each. If they are all of this cluster, start them together.");
+            }
 
             // Again and again, since a route that is being made at that moment misses the news.
             if (outlook.Reader != _peers.Announced || ++looks % LooksPerAnnouncement == 0)

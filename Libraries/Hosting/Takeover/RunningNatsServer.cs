@@ -16,14 +16,21 @@ internal static class RunningNatsServer
 {
     private const string Processes = "/proc";
 
-    /// <summary>Looks among the processes that this one may see; only Linux shows them so.</summary>
+    /// <summary>Names such a server to the operator; null if there is none among the processes that this one may see. Only Linux shows them so.</summary>
+    public static string? Find(LocalFiles files)
+    {
+        var folders = OperatingSystem.IsLinux() && Directory.Exists(Processes) ? Directory.EnumerateDirectories(Processes) : [];
+        return folders.FirstOrDefault(folder => char.IsAsciiDigit(Path.GetFileName(folder)[0]) && Uses(folder, files)) is { } process
+            ? $"nats-server is still running on {files.Name}, as process {Path.GetFileName(process)}"
+            : null;
+    }
+
     /// <exception cref="SourceException">There is such a server.</exception>
     public static void RequireNone(LocalFiles files)
     {
-        var folders = OperatingSystem.IsLinux() && Directory.Exists(Processes) ? Directory.EnumerateDirectories(Processes) : [];
-        if (folders.FirstOrDefault(folder => char.IsAsciiDigit(Path.GetFileName(folder)[0]) && Uses(folder, files)) is { } process)
+        if (Find(files) is { } sight)
         {
-            throw new SourceException($"nats-server is still running on {files.Name}, as process {Path.GetFileName(process)}. Stop it first.");
+            throw new SourceException($"{sight}. Stop it first.");
         }
     }
 

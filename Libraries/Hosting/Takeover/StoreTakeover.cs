@@ -1,5 +1,6 @@
 using System.Globalization;
 using Bayou.Gateway.JetStream.Snapshots;
+using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Hosting.Configuration;
@@ -21,6 +22,9 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     /// <summary>The free bytes on the disks of the servers that join afterwards, by their names.</summary>
     public IReadOnlyDictionary<string, long> LenderRoom { get; init; } = new Dictionary<string, long>(StringComparer.Ordinal);
+
+    /// <summary>The one cluster of a super-cluster whose streams are taken over; null for all.</summary>
+    public string? Region { get; init; }
 
     /// <summary>The keys with which the files may be encrypted.</summary>
     private string[] Secrets =>
@@ -83,51 +87,82 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     public async Task RunAsync(IReadOnlyList<IStoreFiles> servers, IImportTarget? target, TakeoverOccasion occasion, CancellationToken cancellation)
     {
-        var local = servers.OfType<LocalFiles>().ToList();
-        local.ForEach(RunningNatsServer.RequireNone);
-        var (begun, before) = (_time.GetTimestamp(), local.ConvertAll(static files => files.Fingerprint(withTimes: true)));
-        log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report) { Id = IdOf(files, occasion) })], occasion);
-        var plan = MakePlan(streams, lenders: [.. servers.Except(local).Select(static files => files.Name)], cancellation);
         if (target is null)
         {
-            foreach (var stream in plan.Streams)
-            {
-                stream.Source.Messages?.Read(Now, static (in _, _) => { }, Report);
-            }
-
-            Conclude();
+            DryRun(servers, occasion, cancellation);
             return;
         }
 
+        var local = servers.OfType<LocalFiles>().ToList();
+        local.ForEach(RunningNatsServer.RequireNone);
+        var (begun, before) = (_time.GetTimestamp(), local.ConvertAll(static files => files.Fingerprint(withTimes: true)));
+        var plan = MakePlan(servers, occasion, cancellation);
         RequireNoProblems();
         RequireRoom(plan, target);
+        IReadOnlyList<StreamTally> tallies = [];
         await NewStore.FillAsync(target, options, _time, writer =>
         {
-            writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
-            Conclude();
+            tallies = writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
+
+            // A server that is writing explains what looks like damage, so it is named first.
+            if (FindChanged(local, before) is { } files)
+            {
+                throw new SourceException($"The files in {files.Name} have changed while they were read. nats-server is still running: stop it first.");
+            }
+
+            ReportLosses(tallies);
+            RequireNoProblems();
             if (target is StagedStore staged)
             {
                 TakeoverNote.Write(staged.Folder, local[0], awaited: Guid.Empty);
             }
         });
+        Tell(tallies, isDryRun: false);
         var seconds = _time.GetElapsedTime(begun).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
         log.Tell($"Took over {plan.Streams.Count} streams into {options.StoreLocation} in {seconds} s. The files of nats-server are unchanged");
-
-        void Conclude()
-        {
-            // A server that is writing explains what looks like damage, so it is named first.
-            if (local.Where((files, place) => files.Fingerprint(withTimes: true) != before[place]).FirstOrDefault() is { } files)
-            {
-                throw new SourceException($"The files in {files.Name} have changed while they were read. nats-server is still running: stop it first.");
-            }
-
-            RequireNoProblems();
-        }
     }
+
+    private static LocalFiles? FindChanged(List<LocalFiles> local, List<string> before) =>
+        local.Where((files, place) => files.Fingerprint(withTimes: true) != before[place]).FirstOrDefault();
 
     private static byte[] Map(string source, string destination, byte[] subject) =>
         SubjectTransform.Parse(source, destination, out var transform) is null && transform!.TryApply(subject, out var mapped) ? mapped.ToArray() : subject;
+
+    /// <summary>Gives the report without writing. nats-server may still be running, so that the report comes before any downtime.</summary>
+    private void DryRun(IReadOnlyList<IStoreFiles> servers, TakeoverOccasion occasion, CancellationToken cancellation)
+    {
+        const string Caution = "The figures are those of a moment, and its writes can look like damage or like a missing file";
+        var local = servers.OfType<LocalFiles>().ToList();
+        var running = local.Select(RunningNatsServer.Find).OfType<string>().ToList();
+        running.ForEach(sight => log.Warn($"{sight}. {Caution}"));
+        var watched = running.Count > 0 ? [] : local;
+        var before = watched.ConvertAll(static files => files.Fingerprint(withTimes: true));
+        var tallies = MakePlan(servers, occasion, cancellation).Streams.Select(stream => ImportWriter.Rehearse(stream, Now, Report)).ToList();
+        Tell(tallies, isDryRun: true);
+        if (FindChanged(watched, before) is { } changed)
+        {
+            log.Warn($"The files in {changed.Name} have changed while they were read, so nats-server is still running. {Caution}");
+        }
+
+        ReportLosses(tallies);
+        RequireNoProblems();
+    }
+
+    private void ReportLosses(IReadOnlyList<StreamTally> tallies)
+    {
+        foreach (var loss in tallies.Select(TakeoverReport.FindLoss).OfType<string>())
+        {
+            Report(loss);
+        }
+    }
+
+    private void Tell(IReadOnlyList<StreamTally> tallies, bool isDryRun)
+    {
+        foreach (var tally in tallies)
+        {
+            log.Tell(TakeoverReport.Describe(tally, isDryRun));
+        }
+    }
 
     /// <summary>Only the servers of a starting cluster know their names. The files of a lender are named after it.</summary>
     private string? IdOf(IStoreFiles files, TakeoverOccasion occasion) =>
@@ -135,6 +170,11 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private IEnumerable<NatsStream> Read(List<NatsDirectory> servers, TakeoverOccasion occasion)
     {
+        if (Region is not null && servers.Count == 1)
+        {
+            throw new SourceException("--region needs the directories of all servers of the super-cluster: give a --from for each.");
+        }
+
         if (servers.Find(static server => !server.IsOfCluster) is { } alone)
         {
             return servers.Count == 1 ? alone.ReadStreams() : throw new SourceException($"{alone.Name} is of no cluster, so it cannot be taken with others.");
@@ -149,7 +189,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             return only.ReadStreams();
         }
 
-        var cluster = new NatsCluster(servers, Map, Report, log.Warn);
+        var cluster = new NatsCluster(servers, Map, Report, log.Warn) { Region = Region };
         if (servers.Count < cluster.Size)
         {
             var lack = $"The cluster had {cluster.Size} servers, and {servers.Count} are read. Streams and messages that only the others had will be missing";
@@ -166,8 +206,11 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         return cluster.ReadStreams();
     }
 
-    private TakeoverPlan MakePlan(IEnumerable<NatsStream> streams, IReadOnlyList<string> lenders, CancellationToken cancellation)
+    private TakeoverPlan MakePlan(IReadOnlyList<IStoreFiles> servers, TakeoverOccasion occasion, CancellationToken cancellation)
     {
+        log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
+        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report) { Id = IdOf(files, occasion) })], occasion);
+        var lenders = servers.Where(static files => files is not LocalFiles).Select(static files => files.Name).ToList();
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
         var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report);
         foreach (var stream in streams)

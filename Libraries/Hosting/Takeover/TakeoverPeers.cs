@@ -35,6 +35,9 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
 
     public string Name => name;
 
+    /// <summary>The number of servers that nats-server has known here, in all clusters of a super-cluster.</summary>
+    public int Count => peers.Count;
+
     /// <summary>The cluster of Bayou that this server is to join instead of waiting; null until one is met. One that was taken over comes first.</summary>
     public MetCluster? Met => _met;
 
@@ -93,7 +96,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
                     ? "for the servers to find each other"
                 : null;
             var lenders = needed.Where(id => obstacle is null && id != reader).ToDictionary(id => names[id], RoomOf, StringComparer.Ordinal);
-            return new TakeoverOutlook(reader, obstacle, lenders);
+            return new TakeoverOutlook(reader, obstacle, lenders) { LacksServers = missing.Count > 0 || needed.Count * 2 <= all.Count };
 
             long RoomOf(string id) => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0;
         }
@@ -125,7 +128,11 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
 /// <param name="Reader">The id of the server that is to take over.</param>
 /// <param name="Obstacle">What this server waits for, after the word "Waiting"; null if it is to begin.</param>
 /// <param name="Lenders">Then, the names of the other servers whose files it is to read, each with the room on its disk.</param>
-internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyDictionary<string, long> Lenders);
+internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyDictionary<string, long> Lenders)
+{
+    /// <summary>Whether the obstacle is that too few of nats-server's servers are there.</summary>
+    public bool LacksServers { get; init; }
+}
 
 /// <summary>A cluster of Bayou on the same routes.</summary>
 /// <param name="Awaited">Its id; empty if it has no streams, so that any other cluster is as good.</param>

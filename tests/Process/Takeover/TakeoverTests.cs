@@ -41,8 +41,25 @@ public sealed class TakeoverTests
         using var site = new Site();
         await using var nats = await FillAsync(site, count: 1);
         var link = Directory.CreateSymbolicLink(site.Store + ".link", site.Store).FullName;
-        var refused = await ImportProcess.RunAsync(key: null, ["--from", link, "--dry-run"]);
+        var refused = await ImportProcess.RunAsync(key: null, ["--from", link, "-c", site.Configuration]);
         Assert.Contains($"as process {nats.ProcessId}", refused.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Dry_run_beside_the_running_nats_server_gives_the_report_of_the_takeover()
+    {
+        const string Had = "Stream $G > ORDERS: nats-server had 3 messages up to sequence 3, consumers: 0. Bayou";
+        using var site = new Site();
+        await using (var nats = await FillAsync(site, count: 3))
+        {
+            var dry = await ImportAsync(site, "--dry-run");
+            Assert.Equal(0, dry.ExitCode);
+            Assert.Contains($"as process {nats.ProcessId}", dry.Output, StringComparison.Ordinal);
+            Assert.Contains($"{Had} would have 3 up to sequence 3, consumers: 0\n", dry.Output, StringComparison.Ordinal);
+        }
+
+        Assert.Contains($"{Had} has 3 up to sequence 3, consumers: 0\n", (await ImportAsync(site)).Output, StringComparison.Ordinal);
     }
 
     [Fact]

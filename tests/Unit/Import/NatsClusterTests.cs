@@ -85,6 +85,43 @@ public sealed class NatsClusterTests
         Assert.Empty(Read(Server("n2", stored: [1]), stale));
     }
 
+    [Fact]
+    public void FolderThatTheMetadataDoesNotName_IsReported_UnlessItsServerLags()
+    {
+        var (holder, ahead) = (Server("holder", stored: [1]), Server("ahead", stored: []));
+        Log(holder, "_meta_", term: 1, AssignConsumer);
+        Log(ahead, "_meta_", term: 2, AssignConsumer);
+        Assert.Empty(Read(holder, ahead));
+        Assert.Empty(_damage);
+
+        Assert.Empty(Read(holder));
+        Assert.Contains("are not used", Assert.Single(_damage).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void EntryOfAnUnknownType_IsRefused()
+    {
+        var server = Server("n1", stored: [1]);
+        server.Files["$SYS/_js_/_meta_/msgs/1.blk"] = NatsFiles.Stored(1, 1, "", "", stream: "_meta_", payload: [.. new byte[40], 1, 0, 1, 0, 0, 0, 8]);
+        Assert.Contains("type 8, which is not known", Assert.Throws<SourceException>(() => Read(server)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Region_GetsOnlyItsOwnStreams()
+    {
+        var server = Server("n1", stored: [1]);
+        Log(server, "_meta_", term: 1, Placed("S", "east"), Placed("T", "west"));
+        Assert.Equal([1], SequencesOf(ReadRegion("east").Single(), _damage.Add));
+        Assert.Equal("Stream $G > T is left to cluster west", Assert.Single(_notes));
+        Assert.EndsWith("east, west.", Assert.Throws<SourceException>(() => ReadRegion("eats")).Message, StringComparison.Ordinal);
+
+        static byte[] Placed(string stream, string region) => Entry(
+            Operation.AssignStream, Assigned.Replace("\"SG\"", $"\"SG\",\"cluster\":\"{region}\"") + $$""" "stream":{"name":"{{stream}}"} }""");
+
+        IEnumerable<NatsStream> ReadRegion(string region) =>
+            new NatsCluster([server.Open()], static (_, _, subject) => subject, _damage.Add, _notes.Add) { Region = region }.ReadStreams();
+    }
+
     /// <summary>A restore, or a repeated create, leaves a folder that is older than its assignment.</summary>
     [Fact]
     public void StreamOfOneReplica_ComesFromItsAssignedServer_WhateverTheTimesSay()

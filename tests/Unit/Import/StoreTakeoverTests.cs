@@ -1,3 +1,6 @@
+using System.Text.Json;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
 using Bayou.Import;
@@ -38,6 +41,31 @@ public sealed class StoreTakeoverTests : IDisposable
 
         // By hand, the directories of the other servers may have been forgotten.
         await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, occasion: TakeoverOccasion.Command));
+    }
+
+    [Fact]
+    public async Task Report_NamesTheMessagesThatHaveExpired()
+    {
+        await RunAsync(Stream(""","max_age":1000000000"""));
+        Assert.Equal(
+            "Stream $G > S: nats-server had 3 messages up to sequence 3, consumers: 0. Bayou would have 0 up to sequence 3, consumers: 0. Past max_age: 3",
+            _log[^1]);
+    }
+
+    [Fact]
+    public async Task DryRun_RefusesAMessageThatCannotBeStored()
+    {
+        await Assert.ThrowsAsync<SourceException>(() => RunAsync(Stream().With("msgs/1.blk", [.. Stored(1, 1), .. Stored(1, 2, subject: "")])));
+        Assert.Contains(_log, static line => line.EndsWith("2 messages up to sequence 2, and the new one would have 1 up to 2", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void StreamOfRetainedMessages_GetsDirectGetsAndTtls()
+    {
+        var stream = Stream().Open().ReadStreams().Single();
+        var config = JsonElement.Parse("""{"name":"$MQTT_rmsgs","subjects":["$MQTT.rmsgs.>"],"max_msgs_per_subject":1}""");
+        var settings = ImportedSettings.Of(stream with { Name = "$MQTT_rmsgs", Description = new Description(config, stream.Description.Created) }, _log.Add);
+        Assert.True(SettingsCodec.ConfigOf(settings) is { AllowDirect: true, AllowTtl: true });
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed class ImportArgumentsTests
         Assert.Null(ImportArguments.Read(["--help"], output, TextWriter.Null, out var exitCode));
         Assert.Equal(0, exitCode);
         Assert.All(
-            ["--from", "--raft-log", "--encryption-key", "--file_crc_poly", "--dry-run", "--skip-damaged", "--not-encrypted"],
+            ["--from", "--region", "--raft-log", "--encryption-key", "--file_crc_poly", "--dry-run", "--skip-damaged", "--not-encrypted"],
             option => Assert.Contains(option, output.ToString(), StringComparison.Ordinal));
     }
 

@@ -1,0 +1,9 @@
+namespace Bayou.Grains.Importing;
+
+/// <summary>The counts of one stream after its messages were read from the files of nats-server.</summary>
+/// <param name="Stream">The stream.</param>
+/// <param name="Found">Messages in the files that are neither deleted nor expired.</param>
+/// <param name="Expired">Messages that have passed the stream's age limit since nats-server last looked.</param>
+/// <param name="Stored">Messages that the new stream has, by its own count.</param>
+/// <param name="LastSequence">The last sequence of the new stream.</param>
+public sealed record StreamTally(ImportedStream Stream, long Found, long Expired, long Stored, ulong LastSequence);

@@ -1,0 +1,46 @@
+using Bayou.Grains.Importing;
+
+namespace Bayou.Hosting.Takeover;
+
+/// <summary>Compares what nats-server had of a stream with what the new store has.</summary>
+internal static class TakeoverReport
+{
+    /// <summary>Says how the new stream differs from the messages that were read for it; null if it has them all.</summary>
+    public static string? FindLoss(StreamTally tally)
+    {
+        var last = tally.Stream.Source.Messages?.LastSequence ?? 0;
+        return (tally.Stored, tally.LastSequence) == (tally.Found, last)
+            ? null
+            : $"stream {tally.Stream.Source} cannot be taken over: its files have {tally.Found} messages up to sequence {last}, and the new one would have "
+                + $"{tally.Stored} up to {tally.LastSequence}";
+    }
+
+    /// <summary>The line of the report for one stream, with the reason for each difference.</summary>
+    public static string Describe(StreamTally tally, bool isDryRun)
+    {
+        var source = tally.Stream.Source;
+        var had = source.Messages is { } messages ? $"had {messages.Count} messages up to sequence {messages.LastSequence}" : "left no file with messages";
+        List<string> parts =
+        [
+            $"Stream {source}: nats-server {had}, consumers: {source.Consumers.Count}",
+            $"Bayou {(isDryRun ? "would have" : "has")} {tally.Stored} up to sequence {tally.LastSequence}, consumers: {tally.Stream.Consumers.Count}",
+        ];
+        if (tally.Expired > 0)
+        {
+            parts.Add($"Past max_age: {tally.Expired}");
+        }
+
+        // Limits remove whole blocks, and the index learns of that later.
+        if (source.Messages?.Count - tally.Found - tally.Expired is > 0 and var uncounted)
+        {
+            parts.Add($"Counted by nats-server's index, but in no block: {uncounted}");
+        }
+
+        if (source.Consumers.Count - tally.Stream.Consumers.Count is > 0 and var leftOut)
+        {
+            parts.Add($"Consumers that are temporary, serve a mirror or a source, or are named above: {leftOut}");
+        }
+
+        return string.Join(". ", parts);
+    }
+}
