@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Mqtt.Connections;
@@ -30,6 +31,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
 
     public IClientDialect Open(ClientSession session) => new MqttConnection(session, accounts, logger);
 
+    [SuppressMessage("Usage", "MA0022", Justification = "Null means that the publish need not wait.")]
     public Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
     {
         var account = publisher.Account;

@@ -27,7 +27,7 @@ public sealed class StandIns
                 if (gone.Current.Sequence > last)
                 {
                     (last, AreUsed) = (gone.Current.Sequence, true);
-                    byte[] headers = gone.Current.Id is [] ? [] : HeaderBlock.Rewrite([], HeaderBlock.Line("Nats-Msg-Id"u8, gone.Current.Id));
+                    var headers = gone.Current.Id is [] ? [] : HeaderBlock.Rewrite([], HeaderBlock.Line("Nats-Msg-Id"u8, gone.Current.Id));
                     yield return new StoredMessage(last, gone.Current.Timestamp, Subject, headers, []);
                 }
             }
