@@ -29,7 +29,9 @@ public sealed class PinTests
 
             // The answer begins when all is pinned. While it is not read, the backup stands in its first stream, which no socket buffer can hold.
             using var http = new HttpClient();
-            using var answer = await http.GetAsync(new Uri(server.Monitoring, "/bayou/backup"), HttpCompletionOption.ResponseHeadersRead, Cancellation);
+            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(server.Monitoring, "/bayou/backup"));
+            request.Content = new StringContent("{}", Encoding.UTF8, "application/json");
+            using var answer = (await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancellation)).EnsureSuccessStatusCode();
             await PutKeysAsync(nats, "later value");
             await nats.AskJetStreamAsync("STREAM.PURGE.QUEUE");
 
@@ -42,7 +44,7 @@ public sealed class PinTests
 
             await using (var saved = File.Create(file))
             {
-                await answer.EnsureSuccessStatusCode().Content.CopyToAsync(saved, Cancellation);
+                await answer.Content.CopyToAsync(saved, Cancellation);
             }
 
             await WaitUntilGoneAsync(nats, database, "queued job");
