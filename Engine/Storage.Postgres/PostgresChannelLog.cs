@@ -12,7 +12,7 @@ namespace Bayou.Storage.Postgres;
 /// <param name="messages">The channel's initial range of messages.</param>
 /// <param name="table">Reads the messages from the database.</param>
 /// <param name="tails">Bounds what is kept in memory.</param>
-/// <param name="ordered">Called when a compaction is ordered, with whether it is urgent.</param>
+/// <param name="ordered">Called when a compaction is ordered or a pin frees rows, with whether it is urgent.</param>
 internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, MessageTable table, TailCache tails, Action<bool> ordered) : IChannelLog, ITail
 {
     /// <summary>Deleted messages are removed once they exceed this percentage of the stored bytes.</summary>
@@ -343,7 +343,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
     private void Unpin(PinnedRows pin)
     {
-        bool hasOrders;
+        bool hasRowsToRemove;
         lock (_gate)
         {
             if (!_pins.Remove(pin))
@@ -351,11 +351,13 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
                 return;
             }
 
-            _messages = _messages with { Kept = FindKept() };
-            hasOrders = _orders.Count > 0;
+            var kept = FindKept();
+            hasRowsToRemove = _orders.Count > 0 || kept > _messages.Kept;
+            _messages = _messages with { Kept = kept };
         }
 
-        if (hasOrders)
+        // The sweeper follows the last checkpoint, and an idle channel would get no further one.
+        if (hasRowsToRemove)
         {
             ordered(false);
         }
