@@ -78,7 +78,7 @@ internal sealed record LeafTerms
             : PeerFence.OfJetStream;
         string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [$"$JS.{own}.API.>"] : [];
         var channels = PeerFence.OfChannels(streaming);
-        string[] keptOut = IsHub ? [.. jetStream, .. channels, .. Forwarded] : MayUseOwnJetStream(options) ? [] : jetStream;
+        var keptOut = IsHub ? [.. jetStream, .. channels, .. Forwarded] : MayUseOwnJetStream(options) ? [] : jetStream;
         var fence = new PeerFence([.. jetStream, .. domain, .. channels], keptOut)
         {
             Forwarded = new SubjectPatterns(Forwarded),

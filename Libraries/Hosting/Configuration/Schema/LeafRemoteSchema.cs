@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -9,6 +10,8 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary>The list of <c>remotes</c> in <c>leafnodes { }</c>, a block for each.</summary>
 internal static class LeafRemoteSchema
 {
+    private static readonly SearchValues<char> BlanksAndWildcards = SearchValues.Create(" \t\r\n*>");
+
     private static readonly OptionSchema<LeafProxy> ProxyKeys = new(
         Option.Checked<LeafProxy>("url", OptionType.String, SetProxy)
             .Means("Address of the proxy: `http://host:port` or `https://host:port`."),
@@ -141,7 +144,7 @@ internal static class LeafRemoteSchema
             reader.AddError(entry, "the name in forward can have up to 64 letters, digits, - and _");
         }
 
-        if (new[] { forward.HubDomain, forward.HubStream }.Any(static name => name.AsSpan().ContainsAny(" \t\r\n*>")))
+        if (new[] { forward.HubDomain, forward.HubStream }.Any(static name => name.AsSpan().ContainsAny(BlanksAndWildcards)))
         {
             reader.AddError(entry, "the domain and the stream in forward cannot have blanks or wildcards");
         }
