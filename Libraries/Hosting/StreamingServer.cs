@@ -72,7 +72,7 @@ internal sealed class StreamingServer(
         {
             await partition.RequireUniqueAsync(cancellationToken);
         }
-        else if (turn is null && await gateway.IsTakenAsync())
+        else if (options.ServesStreaming && turn is null && await gateway.IsTakenAsync())
         {
             throw new IOException($"Discovered another streaming server with cluster id {options.Streaming.ClusterId} in the NATS system");
         }

@@ -82,6 +82,12 @@ public static class ImportedSettings
             ? (stream, config.Filters)
             : null;
 
+    /// <summary>Whether a stream of interest keeps messages for a mirror or source whose consumer is not taken over.</summary>
+    /// <exception cref="InvalidDataException">The settings cannot be read.</exception>
+    public static bool IsKeptForCopies(NatsStream stream, string? domain) =>
+        Read<StreamConfig>(stream.Description, "template_owner").Retention == RetentionPolicy.Interest
+        && stream.Consumers.Any(consumer => IsOfLocalCopy(Read<ConsumerConfig>(consumer.Description), stream.Account, domain));
+
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
     public static string IdOf(string server) => SubjectNames.Hash(server);
 

@@ -104,7 +104,7 @@ internal sealed class AccountStores : IInternalSubscriber
             // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
             var ordinary = served.Where(static group => !ShareGroups.IsShare(group));
             AddToLog(sender, subject, message with { Headers = ServedGroups.Add(message.Headers, ordinary) }, id);
-            Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served) });
+            Relay(dispatcher, subject, message, served);
         }
         else if (isLogged)
         {
@@ -191,7 +191,7 @@ internal sealed class AccountStores : IInternalSubscriber
             sender ?? Log.Stream.Server, NewRecord.Of(subject, replyTo: [], id, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload));
 
     /// <summary>Sends the copy for other logs, if another server has asked for it.</summary>
-    private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message)
+    private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message, List<byte[]>? served = null)
     {
         var prefix = SubjectRules.MqttCopyPrefix;
         var rented = ArrayPool<byte>.Shared.Rent(prefix.Length + subject.Length);
@@ -201,7 +201,8 @@ internal sealed class AccountStores : IInternalSubscriber
         if (dispatcher.Match(copy).Peers.Length > 0)
         {
             // The other system may store the copy as it is, so it too must not steer a stream.
-            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload);
+            var headers = served is null ? message.Headers : ServedGroups.Add(message.Headers, served);
+            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(headers, message.ReplyTo), message.Payload);
         }
 
         ArrayPool<byte>.Shared.Return(rented);

@@ -33,8 +33,10 @@ internal sealed class ClusterTakeover
     /// <summary>Describes this server to the others; the host must have it before its routes start.</summary>
     public IRouteInfoExtension Description => _peers;
 
-    /// <summary>The files do not say in which cluster a server was. But a gateway, and more servers than routes, suggest that some were in another.</summary>
-    private bool MaySpanRegions => _options.Gateway.SuperCluster.IsUsed && _peers.Count > _options.Gateway.Cluster!.Routes.Count;
+    /// <summary>
+    /// The files do not say in which cluster a server was. But a gateway, and more other servers than routes, suggest that some were in another.
+    /// </summary>
+    private bool MaySpanRegions => _options.Gateway.SuperCluster.IsUsed && _peers.Count - 1 > _options.Gateway.Cluster!.Routes.Count;
 
     /// <summary>Null unless the files are those of a server in a cluster, and this server is to be in one too.</summary>
     /// <exception cref="SourceException">The others could not tell which server this one is.</exception>

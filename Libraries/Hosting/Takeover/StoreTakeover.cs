@@ -212,7 +212,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report) { Id = IdOf(files, occasion) })], occasion);
         var lenders = servers.Where(static files => files is not LocalFiles).Select(static files => files.Name).ToList();
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
-        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report);
+        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report) { IsOneRegion = Region is not null };
         foreach (var stream in streams)
         {
             cancellation.ThrowIfCancellationRequested();

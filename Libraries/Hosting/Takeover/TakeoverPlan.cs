@@ -23,6 +23,9 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
     private readonly List<ImportedStream> _streams = [];
     private readonly Dictionary<(string Account, string Folded), string> _names = [];
 
+    /// <summary>Whether the streams of other regions go into other stores.</summary>
+    public bool IsOneRegion { get; init; }
+
     public IReadOnlyList<ImportedStream> Streams => _streams;
 
     public long MessageCount => _streams.Sum(static stream => stream.Source.Messages?.Count ?? 0);
@@ -46,6 +49,12 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             if (!_names.TryAdd(folded, stream.Name))
             {
                 throw new InvalidDataException($"its name differs only in letter case from {_names[folded]}");
+            }
+
+            // Until a copy in another region has made a new consumer, nothing would keep its messages.
+            if (IsOneRegion && ImportedSettings.IsKeptForCopies(stream, domain))
+            {
+                throw new InvalidDataException("it keeps messages for a mirror or source, which may be in another region. Give it limits retention first");
             }
 
             var consumers = stream.Consumers.Select(consumer => Convert(consumer, stream, settings)).OfType<ImportedConsumer>().ToList();

@@ -68,6 +68,23 @@ public sealed class StoreTakeoverTests : IDisposable
         Assert.True(SettingsCodec.ConfigOf(settings) is { AllowDirect: true, AllowTtl: true });
     }
 
+    [Theory]
+    [InlineData("interest", true, true)]
+    [InlineData("interest", false, false)]
+    [InlineData("limits", true, false)]
+    public void StreamThatKeepsMessagesForASource_IsRefusedInOneRegion(string retention, bool isOneRegion, bool isRefused)
+    {
+        var (stream, refusals) = (Stream($",\"retention\":\"{retention}\"").Open().ReadStreams().Single(), new List<string>());
+        var config = JsonElement.Parse("""{"name":"c","sourcing":true,"metadata":{"_nats.src.acc":"$G","_nats.src.stream":"ALL"}}""");
+        var plan = new TakeoverPlan(isEncrypting: false, domain: null, lenders: [], new TakeoverLog(_log.Add, _log.Add), refusals.Add)
+        {
+            IsOneRegion = isOneRegion,
+        };
+        plan.Add(stream with { Consumers = [new NatsConsumer("c", new Description(config, stream.Description.Created), Progress: null)] });
+        Assert.Equal(isRefused ? 0 : 1, plan.Streams.Count);
+        Assert.Equal(isRefused, refusals.Exists(static reason => reason.Contains("may be in another region", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task TooLittleDisk_IsSaidBeforeAnythingIsWritten()
     {
