@@ -16,7 +16,7 @@ public sealed class ForwardWorkload(World world) : Workload(world)
     private Account _account = null!;
     private RelayedStream _hub = null!;
     private JsonObject _config = null!;
-    private bool _mayHaveShrunk;
+    private bool _hasLimitInDoubt;
 
     public override bool Fits => World.Leaves.Count > 0;
 
@@ -68,17 +68,13 @@ public sealed class ForwardWorkload(World world) : Workload(world)
         if ((int)_config["max_msgs"]! > 0)
         {
             // An update that got no answer may still be on its way, and must not come after the last.
-            await World.WaitAsync(_mayHaveShrunk ? 20 : 0);
+            await World.WaitAsync(_hasLimitInDoubt ? 20 : 0);
             _config["max_msgs"] = -1;
             await _hub.Owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         }
 
         await Task.WhenAll(_trucks.Select(static truck => truck.SettleAsync()));
         await _hub.ReadOnAsync();
-        if (_mayHaveShrunk && _hub.Stored is [{ Sequence: > 1 }, ..])
-        {
-            _hub.Destination.Missing.ToList().ForEach(message => _hub.Destination.Excuse(message, "a late update has lowered max_msgs"));
-        }
 
         // A leaf cannot find its own messages among those that came another way, so it may send them twice.
         var shared = _hub.Stored.Where(static stored => !IsForwarded(stored)).Select(static stored => stored.Subject).ToHashSet(StringComparer.Ordinal);
@@ -111,7 +107,7 @@ public sealed class ForwardWorkload(World world) : Workload(world)
             if (Step($"raises max_msgs of {Stream} to {raised}"))
             {
                 _config["max_msgs"] = raised;
-                _mayHaveShrunk |= (await _hub.Owner.CallAsync($"STREAM.UPDATE.{Stream}", _config)).IsPassing;
+                _hasLimitInDoubt |= (await _hub.Owner.CallAsync($"STREAM.UPDATE.{Stream}", _config)).IsPassing;
             }
         }
     }

@@ -16,7 +16,6 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
     private readonly List<string> _queues = [];
     private StreamProgress _progress = null!;
     private List<StoredMessage> _stored = [];
-    private bool _hasLimitInDoubt;
     private Site _site = null!;
     private Account _account = null!;
     private JetStreamClient _owner = null!;
@@ -119,7 +118,7 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
             else if ((int?)_config["max_msgs"] + random.Size(2, 30) is { } most && Step($"makes room for {most} jobs in {Copy}"))
             {
                 _config["max_msgs"] = most;
-                _hasLimitInDoubt |= (await _owner.CallAsync($"STREAM.UPDATE.{Copy}", _config)).IsPassing;
+                await _owner.CallAsync($"STREAM.UPDATE.{Copy}", _config);
             }
         }
     }
@@ -132,11 +131,6 @@ public sealed class JobCopiesWorkload(World world) : Workload(world)
         await (view.Info.IsSuccess ? view.LiftLimitsAsync(site) : throw new StuckException("copy of a queue: is gone", $"{site} answers {view.Info}"));
         await World.EventuallyAsync(async () => !copied.Missing.Except((await view.LookAsync()).Select(stored => Ledger.Find(stored.Payload))).Any());
         view.Messages.ForEach(stored => copied.Receive(stored.Payload, $"stored in {Copy} at sequence {stored.Sequence}"));
-        if (_hasLimitInDoubt && (long)view.Info["state"]!["first_seq"]! > 1)
-        {
-            copied.Missing.ToList().ForEach(message => copied.Excuse(message, "a lower limit may have come late"));
-        }
-
         copied.Close();
         return view.Messages;
     }

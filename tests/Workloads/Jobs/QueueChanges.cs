@@ -79,7 +79,7 @@ internal sealed class QueueChanges(Workload workload, JobQueue queue, LetterBox 
         static JsonObject Key(string name, string value) => new() { ["metadata"] = new JsonObject { [$"bayou.{name}"] = value } };
     }
 
-    /// <summary>A lower limit removes what is above it, even under <c>discard: new</c>, so only that on the size of a message can come later.</summary>
+    /// <summary>A limit on the size of a message can come later without removing a letter, whatever the stream discards.</summary>
     private JsonObject WithoutLoss(Random random) => box.Unlimited().Merge(new JsonObject { ["max_msg_size"] = random.Size(1, 4000) });
 
     /// <summary>Sends a request as a step; null if that is left out.</summary>

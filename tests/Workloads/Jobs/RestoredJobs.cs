@@ -24,10 +24,9 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
         var audit = await JobAudit.TakeAsync(queue, box, jobs, letters);
         var mayLackBox = box.Absences.Exists(absence => absence.From <= backup.EndedAt && absence.Until >= backup.BegunAt);
 
-        // A loss that has another explanation than the backup is judged at the site itself.
         var owed = queue.Crews.ConvertAll(crew => (Crew: crew, Jobs: audit.FindOpen(crew, backup.EndedAt).Where(job =>
             job.Message.AcknowledgedAt <= backup.BegunAt
-            && !audit.IsExcused(crew, job, backup.EndedAt) && audit.ExplainLoss(crew, job, backup.EndedAt) is null
+            && !audit.IsExcused(crew, job, backup.EndedAt)
             && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
         if (letters.Info.IsSuccess)
         {

@@ -15,7 +15,15 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
         return base.SetUpAsync();
     }
 
-    protected override void Forgive() => _groups.ForEach(static group => group.Forgive());
+    protected override void Forgive()
+    {
+        foreach (var group in _groups)
+        {
+            group.Forgive();
+            var namesakes = _groups.FindAll(other => other.Filter.ShareName == group.Filter.ShareName);
+            group.Inbox.Excuse("a queue group with the share name was chosen", post => namesakes.Exists(other => other.MayHaveTaken(post)));
+        }
+    }
 
     protected override void AddDevices()
     {
