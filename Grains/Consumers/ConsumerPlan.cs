@@ -61,7 +61,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             {
                 if (!Failed.IsGivenUp(sequence))
                 {
-                    Resume(sequence, state!.Waits.GetValueOrDefault(sequence), now, unixMilliseconds);
+                    Resume(sequence, state!.Waits.GetValueOrDefault(sequence), now, NotBefore(state.Activity, unixMilliseconds));
                 }
             }
         }
@@ -424,6 +424,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             (_shownFloor, _oldestEnded) = (new(number, last), ulong.MaxValue);
         }
     }
+
+    /// <summary>The present is no earlier than the last activity. Otherwise a leader whose clock is hours behind would add those to each wait.</summary>
+    private static long NotBefore(ConsumerActivity? activity, long unixMilliseconds) =>
+        activity is null ? unixMilliseconds : Math.Max(unixMilliseconds, Math.Max(activity.LastDelivery, activity.LastAck) / 1_000_000);
 
     /// <summary>Makes a message pending again that an earlier leader sent.</summary>
     private void Resume(ulong sequence, RedeliveryWait? wait, long now, long unixMilliseconds)
