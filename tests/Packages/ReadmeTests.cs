@@ -25,12 +25,13 @@ public sealed class ReadmeTests
         }
 
         var blocks = (await File.ReadAllTextAsync(Path.Combine(clone, "README.md"), TestContext.Current.CancellationToken)).Split("```");
-        var run = blocks[1].Split('\n', StringSplitOptions.RemoveEmptyEntries)[1].Split(' ');
+        var run = blocks[1].Split('\n', StringSplitOptions.RemoveEmptyEntries)[1].Split(" -- ");
         await using var server = ServerProcess.Begin(new ServerLaunch
         {
             Directory = directory.File("data"),
-            Wrapper = ["sh", "-c", "cd $0 && exec \"$@\"", clone, .. run, .. isCloned ? [] : (string[])["--no-build"]],
+            Wrapper = ["sh", "-c", "cd $0 && exec \"$@\"", clone, .. run[0].Split(' '), .. isCloned ? [] : (string[])["--no-build"]],
             Program = "--",
+            Flags = run[1].Split(' '),
         });
         await server.ReadyAsync(2 * Timeouts.Long);
 
@@ -40,8 +41,7 @@ public sealed class ReadmeTests
         foreach (var step in steps)
         {
             (var command, var expected) = step.Split('\n', StringSplitOptions.RemoveEmptyEntries) switch { var lines => (lines[0], lines[1..]) };
-            var end = command.Contains(" sub ", StringComparison.Ordinal) ? " --count 1" : "";
-            var output = await Programs.RunAsync(["sh", "-c", $"{command.Replace("bayou", bayou, StringComparison.Ordinal)} -s 127.0.0.1:{server.Port}{end}"]);
+            var output = await Programs.RunAsync(["sh", "-c", $"{command.Replace("bayou", bayou, StringComparison.Ordinal)} -s 127.0.0.1:{server.Port}"]);
             Assert.Equal(WithoutTimes(expected), WithoutTimes(output.TrimEnd().Split('\n')));
         }
     }

@@ -20,8 +20,9 @@ public sealed partial class OperationsPageTests
 
     /// <summary>An operator on another machine, who has the client port of a server or of a gateway and nothing else.</summary>
     private const string Operator = """
+        bayou stream delete ORDERS
         stop a b c
-        echo 'jetstream: true, accounts { $SYS { users: [ { user: admin, password: secret } ] } }' > clients.conf
+        echo 'accounts { $SYS { users: [ { user: admin, password: secret } ] } }' > clients.conf
         start a 1; start b 2; start c 3
         NODE=g PORT=4229 HTTP=8229 ROUTES=127.0.0.1:6229 bayou -c gateway.conf -P g.pid -l g.log &
         ready 1 2 3 9
@@ -79,6 +80,10 @@ public sealed partial class OperationsPageTests
     [InlineData("move-stream")]
     [Trait("Stage", "long")]
     public Task Commands_WorkOnTheClusterAsItFirstStarts(string page) => RunAsync(page, ["start/install", "start/three-servers", $"operate/{page}"]);
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public Task Commands_ServeNatsStreaming() => RunAsync("streaming", ["start/install", "start/nats-streaming"], end: "");
 
     [Fact]
     [Trait("Stage", "long")]

@@ -35,7 +35,7 @@ public sealed partial class DocumentTests
     public void CommandsOfTheReadme_AreThere()
     {
         var readme = SourceTree.Read("README.md");
-        Assert.Contains("\ndotnet run -c Release --project Silo\n", readme, StringComparison.Ordinal);
+        Assert.Contains("\ndotnet run -c Release --project Silo -- -js\n", readme, StringComparison.Ordinal);
         Assert.Contains("\n./test.sh\n", readme, StringComparison.Ordinal);
         Assert.True(SourceTree.Exists("Silo/Silo.csproj"));
         Assert.Contains("./test.sh", SourceTree.Read(".ci/run"), StringComparison.Ordinal);
