@@ -19,6 +19,18 @@ groups:
       - alert: BayouPeerLost
         expr: bayou_streaming_peers_alive < bayou_streaming_peers
         for: 5m
+      - alert: BayouHubLost
+        expr: bayou_gateway_leaves_disconnected > 0
+        for: 5m
+      - alert: BayouOutboxStalled
+        expr: bayou_gateway_leaves_stalled > 0
+        for: 10m
+      - alert: BayouRegionLost
+        expr: bayou_gateway_clusters_connected == 0
+        for: 1m
+      - alert: BayouBackupOld
+        expr: bayou_backup_age_seconds > 7200
+        for: 10m
       - alert: BayouDiskFull
         expr: bayou_storage_full == 1
       - alert: BayouPublishesRefused
@@ -37,6 +49,11 @@ groups:
         for: 10m
       - alert: BayouMessagesAbandoned
         expr: increase(bayou_streaming_messages_abandoned_total[10m]) > 0
+      - alert: BayouDeadLettersWait
+        expr: jetstream_consumer_num_unstored_dead_letters > 0
+        for: 5m
+      - alert: BayouKeyBlocked
+        expr: jetstream_consumer_blocked_key_seconds > 600
       - alert: BayouClientsRefused
         expr: rate(bayou_gateway_connections_refused_total[5m]) > 0
         for: 10m
