@@ -68,7 +68,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
             {
                 search.End();
-                outcome = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
+                outcome = await SendAsync(hub, new HubStreams(api), waiting[..Math.Min(length, waiting.Length)], end);
                 (length, isInDoubt) = outcome.Problem is null ? (Math.Min(2 * length, options.MaxInFlight), false) : (1, true);
             }
 
@@ -101,7 +101,10 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     }
 
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
-    private bool IsForgotten => _acks.Receiver.Domain is { Length: > 0 } && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+    private bool IsForgotten => CanAskHub && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+
+    /// <summary>The hub's API is reached from a leaf only by its domain.</summary>
+    private bool CanAskHub => _acks.Receiver.Domain is { Length: > 0 };
 
     private void ShowProgress()
     {
@@ -178,7 +181,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     }
 
     /// <summary>Sends a burst, and finds out what has become of its first messages.</summary>
-    private async Task<Outcome> SendAsync(HubConnection hub, StoredMessage[] burst, CancellationToken end)
+    private async Task<Outcome> SendAsync(HubConnection hub, HubStreams streams, StoredMessage[] burst, CancellationToken end)
     {
         _sentSince = burst[0].Sequence > _lastSent ? time.GetTimestamp() : _sentSince;
         _acks.ForgetBefore(burst[0].Sequence);
@@ -204,7 +207,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var aside = new Dictionary<ulong, string>();
         foreach (var (place, message) in burst.Index().Where(one => !_acks.IsStored(one.Item.Sequence)))
         {
-            var refusal = unsent.GetValueOrDefault(message.Sequence) ?? _acks.FindRefusal(message.Sequence);
+            var refusal = unsent.GetValueOrDefault(message.Sequence) ?? _acks.FindRefusal(message.Sequence)
+                ?? await AskAboutSilenceAsync(streams, message, end);
             if (refusal is null || !SetsAside(refusal))
             {
                 return new Outcome(place, refusal?.Reason ?? _acks.ExplainSilence(message.Sequence)) { Aside = aside };
@@ -215,6 +219,15 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
         return new Outcome(burst.Length, null) { Aside = aside };
     }
+
+    /// <summary>
+    /// Takes a message that the receiver has not answered as refused, if the hub says that it has no stream for it. Null otherwise: the message may be stored,
+    /// so it must not be set aside and sent again much later.
+    /// </summary>
+    private async Task<HubRefusal?> AskAboutSilenceAsync(HubStreams streams, StoredMessage message, CancellationToken end) =>
+        CanAskHub && await streams.TakeAnyAsync([message.Subject], end) is false && await streams.TakeAnyAsync(options.Subjects, end) is { } takesOthers
+            ? new HubRefusal(_acks.ExplainSilence(message.Sequence), StaysUnwanted(message, takesOthers))
+            : null;
 
     /// <summary>An owner who allows one message in flight asks for strict order. A message that is offered again has lost its place already.</summary>
     private bool SetsAside(HubRefusal refusal) => _queue.IsOffering || (refusal.IsLasting && options.MaxInFlight > 1);

@@ -18,10 +18,10 @@ internal sealed class HubMessages(RemoteApi api)
 
     private int _failures;
 
-    /// <summary>The stream that takes a subject; null if there is none, or if the hub may not be asked.</summary>
+    /// <summary>The streams that take a subject, which may have wildcards; null if the hub may not be asked.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>
-    public async Task<string?> FindStreamAsync(string subject, CancellationToken end) =>
-        await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { Streams: [var stream, ..] } ? stream : null;
+    public async Task<IReadOnlyList<string>?> ListStreamsAsync(string subject, CancellationToken end) =>
+        await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { } names ? names.Streams ?? [] : null;
 
     /// <summary>The first message of a subject from a sequence on; without one, the last. Null if there is none, or if the hub may not be asked.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>

@@ -96,5 +96,5 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     }
 
     private async Task<(string? Stream, StoredId? Last)> LookUpAsync(string subject, CancellationToken end) =>
-        await _messages.FindStreamAsync(subject, end) is { } stream ? (stream, await _messages.ReadAsync(stream, subject, from: null, end)) : default;
+        await _messages.ListStreamsAsync(subject, end) is [var stream, ..] ? (stream, await _messages.ReadAsync(stream, subject, from: null, end)) : default;
 }

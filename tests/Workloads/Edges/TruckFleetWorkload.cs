@@ -6,14 +6,19 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Edges;
 
 /// <summary>
-/// Alike trucks that make some trips and are switched off in between. They lose their connection and get other settings, and the hub is full at times and
-/// refuses their photos until the end. Only the hub has an operator: each outbox must empty by itself, and the hub must have each message once.
+/// Alike trucks that make some trips and are switched off in between. They lose their connection and get other settings, and the hub is full at times.
+/// Until the end it refuses their photos, and has only a subscriber for their logs. Only the hub has an operator: each outbox must empty by itself, and the
+/// hub must have each message once.
 /// </summary>
 public sealed class TruckFleetWorkload(World world) : Workload(world)
 {
     private const string Stream = "FLEET";
     private const string Outbox = "$FORWARD";
+    private const string Logs = "fleet.*.log";
     private const int LargestAtFirst = 1000;
+
+    /// <summary>A truck waits so long for a stream to take a subject.</summary>
+    private const int SecondsUntilAside = 60;
 
     /// <summary>Longer than the duplicate window, so that an outage can outlast it.</summary>
     private static readonly TimeSpan TripTime = TimeSpan.FromMinutes(4);
@@ -21,7 +26,7 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
     private readonly JsonObject _config = new()
     {
         ["name"] = Stream,
-        ["subjects"] = new JsonArray("fleet.>"),
+        ["subjects"] = new JsonArray("fleet.*.position", "fleet.*.debug"),
         ["discard"] = "new",
         ["max_msgs"] = 5,
         ["max_msg_size"] = LargestAtFirst,
@@ -46,6 +51,7 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
     public override Task SetUpAsync()
     {
         _hub = new RelayedStream(this, World.Main, Account, Stream, Ledger.Open("fleet", Stream, Account, Promise.Once));
+        _hub.Owner.Nats.Subscribe(Logs, _ => Ledger.Count("fleet: logs that a subscriber has heard"));
         return _hub.Owner.CreateStreamAsync(_config);
     }
 
@@ -55,12 +61,13 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
     {
         _config["max_msgs"] = -1;
         await _hub.Owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
-        if (!await World.EventuallyAsync(HasAllButPhotosAsync))
+        await World.WaitAsync(SecondsUntilAside);
+        if (!await World.EventuallyAsync(HasAllThatCanPassAsync))
         {
             Ledger.Report("fleet: messages wait behind one that the hub refuses", $"{_hub.Destination.Missing.Count(one => !_hub.Has(one))} are missing");
         }
 
-        _config["max_msg_size"] = -1;
+        (_config["max_msg_size"], _config["subjects"]) = (-1, new JsonArray("fleet.>"));
         await _hub.Owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         await Task.WhenAll(World.Leaves.Select(AwaitEmptyAsync));
         await _hub.ReadOnAsync();
@@ -68,12 +75,16 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
     }
 
     private static JsonArray SubjectsOf(Site truck, bool withDebug) =>
-        withDebug ? new($"fleet.{truck}.position", $"fleet.{truck}.debug") : new($"fleet.{truck}.position");
+        withDebug ? new($"fleet.{truck}.position", LogOf(truck), $"fleet.{truck}.debug") : new($"fleet.{truck}.position", LogOf(truck));
 
-    private async Task<bool> HasAllButPhotosAsync()
+    private static string LogOf(Site truck) => $"fleet.{truck}.log";
+
+    private static bool CanPass(Message message) => message.Payload.Length <= LargestAtFirst && !message.Subject.EndsWith(".log", StringComparison.Ordinal);
+
+    private async Task<bool> HasAllThatCanPassAsync()
     {
         await _hub.ReadOnAsync();
-        return _hub.Destination.Missing.All(message => _hub.Has(message) || message.Payload.Length > LargestAtFirst);
+        return _hub.Destination.Missing.All(message => _hub.Has(message) || !CanPass(message));
     }
 
     private async Task AwaitEmptyAsync(Site truck)
@@ -128,7 +139,8 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
         var device = Connect(truck, Account.Owner, "device");
         while (await World.WaitAsync(Random.Seconds(0.5, 30), end))
         {
-            var subject = (string)Random.Pick([.. truck.RemoteOf(Account)["forward"]!["subjects"]!.AsArray()])!;
+            var stored = truck.RemoteOf(Account)["forward"]!["subjects"]!.AsArray().Select(static one => (string)one!).Except([LogOf(truck)]).ToList();
+            var subject = Random.Chance(0.05) ? LogOf(truck) : Random.Pick(stored);
             var message = Ledger.Issue(device.Name, Account, subject, Random.Chance(0.08) ? 2 * LargestAtFirst : 100);
             _hub.Destination.Allow(message);
             var answer = new ApiAnswer(await device.RequestAsync(subject, message.Payload, Random.Chance(0.3) ? [(JetStreamClient.MessageId, subject)] : null));

@@ -1,0 +1,45 @@
+using Bayou.Gateway.JetStream.ExternalOrigins;
+
+namespace Bayou.Gateway.JetStream.LeafOutboxes;
+
+/// <summary>
+/// Asks the hub whether it has a stream for a subject. Its interest does not tell, since an ordinary subscriber announces the same. The answers are kept, so
+/// use one instance for one burst. One caller at a time.
+/// </summary>
+internal sealed class HubStreams(RemoteApi api)
+{
+    private readonly HubMessages _messages = new(api);
+    private readonly Dictionary<string, bool?> _answers = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a stream takes a subject of any of these patterns; null if the hub cannot say now, or may not be asked.</summary>
+    public async Task<bool?> TakeAnyAsync(IReadOnlyList<string> patterns, CancellationToken end)
+    {
+        foreach (var pattern in patterns)
+        {
+            if (!_answers.TryGetValue(pattern, out var isTaken))
+            {
+                isTaken = _answers[pattern] = await AskAsync(pattern, end);
+            }
+
+            if (isTaken is not false)
+            {
+                return isTaken;
+            }
+        }
+
+        return false;
+    }
+
+    private async Task<bool?> AskAsync(string pattern, CancellationToken end)
+    {
+        try
+        {
+            return await _messages.ListStreamsAsync(pattern, end) is { } names ? names.Count > 0 : null;
+        }
+        catch (IOException)
+        {
+            // The message waits with its own reason, and the hub is asked again after the next try.
+            return null;
+        }
+    }
+}
