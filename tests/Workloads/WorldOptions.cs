@@ -14,7 +14,4 @@ public sealed record WorldOptions(int Seed)
 
     /// <summary>Makes the world one hub with so many leaves of one server each; 0 for the sites that the seed draws.</summary>
     public int Trucks { get; init; }
-
-    /// <summary>Whether a workload may take part.</summary>
-    public bool Admits(string workload) => !Without.Contains(workload) && (Only.Count == 0 || Only.Contains(workload));
 }

@@ -17,8 +17,6 @@ public sealed class AdministrationWorkload(World world) : Workload(world)
     private AdministeredObjects _objects = null!;
     private int _channels;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.2;
 
     public override async Task SetUpAsync()

@@ -105,7 +105,7 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
 
     /// <summary>Clients of other regions and of leaves reach the channels of a region too.</summary>
     private Site DrawSite() => _home.Role == SiteRole.Region && Random.Chance(0.3)
-        ? Random.Pick(World.Sites.FindAll(site => site.Role == SiteRole.Region || (site.Hubs.Contains(_home) && !site.SpansRegions)))
+        ? Random.Pick(World.Sites.FindAll(site => site.Role == SiteRole.Region || site.Hubs.Contains(_home)))
         : _home;
 
     private void AddReader(List<Channel> channels, StanSubscription wish, bool isDurable, bool isQueue)

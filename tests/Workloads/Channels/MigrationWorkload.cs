@@ -29,8 +29,6 @@ public sealed class MigrationWorkload(World world) : Workload(world)
     private bool _hasDurable;
     private bool _hasProducerMoved;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.25;
 
     private JetStreamClient Owner => _stream.Owner;

@@ -14,7 +14,7 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
     /// <summary>The devices that have met a mistyped permission to subscribe.</summary>
     private readonly HashSet<Device> _met = [];
 
-    public override bool Fits => base.Fits && World.HasAccounts;
+    public override bool Fits => World.HasAccounts;
 
     public override double Share => 0.25;
 

@@ -9,9 +9,6 @@ public abstract class MqttWorkload(World world) : Workload(world)
     /// <summary>A device publishes nothing more while so many of its messages are open.</summary>
     private const int MostOpen = 16;
 
-    /// <summary>Not a ring of leaves and regions, in which all messages may circle.</summary>
-    public override bool Fits => !World.Leaves.Exists(static leaf => leaf.SpansRegions);
-
     protected Fleet Fleet { get; private set; } = null!;
 
     protected NatsPeer Program { get; private set; } = null!;

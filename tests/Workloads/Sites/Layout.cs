@@ -193,12 +193,6 @@ internal sealed class Layout(World world, Random random)
         leaf.Settings.Block("jetstream")["domain"] = leaf.Name;
         world.Regions.ForEach(static region => region.Settings.Block("jetstream")["domain"] = HubDomain);
         leaf.Hubs.AddRange(random.Chance(0.6) ? world.Regions : [random.Pick(world.Regions)]);
-        if (leaf.SpansRegions && !world.Options.Admits("Core"))
-        {
-            // Messages may circle in such a ring, and only that workload would end the world before its budget of events does.
-            leaf.Hubs.RemoveAt(1);
-        }
-
         var hubs = leaf.Hubs.SelectMany(static hub => hub.Servers).ToList();
         hubs.ForEach(static hub => hub.Settings.Block("leafnodes")["listen"] = hub.ListenOf(Port.Leaves));
         foreach (var account in world.Accounts)

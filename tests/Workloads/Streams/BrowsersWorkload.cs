@@ -12,8 +12,6 @@ public sealed class BrowsersWorkload(World world) : EventLogWorkload(world)
 
     private readonly Dictionary<Account, Login> _users = [];
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.2;
 
     protected override string Stream => "CLICKS";

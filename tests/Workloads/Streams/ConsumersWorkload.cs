@@ -20,8 +20,6 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
     private Destination _ordered = null!;
     private OrderedReader _reader = null!;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.2;
 
     private List<DrawnConsumer> Living => [.. _consumers.Keys.Where(static consumer => consumer.DeletedAt is null)];

@@ -18,8 +18,6 @@ public sealed class CountersWorkload(World world) : Workload(world)
     private readonly List<Message> _increments = [];
     private readonly List<(DrawnStream Stream, Destination Counted)> _counters = [];
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.12;
 
     public override async Task SetUpAsync()

@@ -43,9 +43,6 @@ internal sealed class DrawnStream
 
     public bool AllowsDirect => (bool)Config["allow_direct"]!;
 
-    /// <summary>Publishes circle where leaves and regions form a ring, which would hide all that these workloads look for.</summary>
-    public static bool Fits(World world) => !world.Leaves.Exists(static leaf => leaf.SpansRegions);
-
     public JetStreamClient Connect(string role, Site? site = null) => _workload.ConnectJetStream(site ?? Site, Account.Owner, role);
 
     public Task CreateAsync()

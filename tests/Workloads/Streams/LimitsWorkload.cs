@@ -26,8 +26,6 @@ public sealed class LimitsWorkload(World world) : Workload(world)
     private bool _maySeal;
     private TimeSpan? _sealedAt;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.18;
 
     private bool MayRefuseAll => _maySeal || _history.Updates.Exists(static limits => limits.DiscardsNew);

@@ -19,8 +19,6 @@ public sealed class PublishingWorkload(World world) : Workload(world)
     private bool _skipsSync;
     private bool _requiresSenders;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.18;
 
     public override void Configure()

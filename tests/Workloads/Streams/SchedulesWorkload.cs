@@ -18,8 +18,6 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
     private DrawnStream _stream = null!;
     private Destination _fired = null!;
 
-    public override bool Fits => DrawnStream.Fits(World);
-
     public override double Share => 0.15;
 
     public override async Task SetUpAsync()
