@@ -63,7 +63,7 @@ public sealed partial class OperationsPageTests
     /// <summary>The first pages, then those that docs/start/three-servers.md lists, in its order.</summary>
     private static readonly string[] Pages =
     [
-        "start/install", "start/one-server", "start/three-servers", "operate/dashboard", "operate/tls", "operate/gateways", "operate/postgresql",
+        "start/install", "start/one-server", "start/three-servers", "operate/dashboard", "operate/tls", "operate/gateways",
         "operate/monitoring", "operate/backups", "operate/upgrades", "operate/change-cluster", "operate/lost-servers",
     ];
 
@@ -83,7 +83,7 @@ public sealed partial class OperationsPageTests
 
     [Fact]
     [Trait("Stage", "long")]
-    public Task Commands_ServeNatsStreaming() => RunAsync("streaming", ["start/install", "start/nats-streaming"], end: "");
+    public Task Commands_ServeNatsStreaming() => RunAsync("streaming", ["start/install", "start/nats-streaming", "operate/postgresql"], end: "");
 
     [Fact]
     [Trait("Stage", "long")]
