@@ -214,7 +214,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             get
             {
                 var publisher = receivers._replies.Rent();
-                var isHeard = IsHeardBy(publisher);
+                var isHeard = IsHeardBy(publisher) && !publisher.IsAbandoned(_inbox);
                 receivers._replies.Return(publisher);
                 return isHeard;
             }

@@ -132,6 +132,22 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
         }
     }
 
+    public bool IsAbandoned(ReadOnlySpan<byte> subject)
+    {
+        Awaited request;
+        lock (_gate)
+        {
+            if (Find(subject) is not { } found || HasExpired(found.Value))
+            {
+                return true;
+            }
+
+            request = found.Value;
+        }
+
+        return !request.IsBatch && request.Requester.Router is { HasUplink: false } theirs && !theirs.Tree.Match(request.ReplyTo).IsAwaited;
+    }
+
     public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
     {
         Awaited request;

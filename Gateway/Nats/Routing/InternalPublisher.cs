@@ -37,6 +37,20 @@ public sealed class InternalPublisher
     /// <summary>Whether a subscriber may be waiting on this subject, not counting those that listen to everything. Always true with an uplink.</summary>
     public bool IsAwaited(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).IsAwaited;
 
+    /// <summary>Whether this is the reply subject of a request that this server has brought from another account, where its client has gone since.</summary>
+    public bool IsAbandoned(ReadOnlySpan<byte> subject)
+    {
+        foreach (var subscription in _dispatcher.Match(subject).Internals)
+        {
+            if (subscription.Forwarder?.IsAbandoned(subject) == true)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Queues a message for every receiver. Call <see cref="Flush"/> when there is nothing more to publish at the moment; until then receivers may not get it,
     /// even if other publishers send to them.

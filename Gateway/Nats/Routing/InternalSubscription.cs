@@ -46,6 +46,9 @@ internal interface IForwarder
     /// <summary>Whether it may be given a message that only probes its path, and leaves no mark of it. Default false.</summary>
     bool TakesProbes => false;
 
+    /// <summary>Whether it knows that no client waits for a reply that it would forward from this subject. Default false.</summary>
+    bool IsAbandoned(ReadOnlySpan<byte> subject) => false;
+
     /// <summary>Dispatches a message at its destination. Runs on the publisher's thread.</summary>
     /// <returns>The outcome at the destination.</returns>
     PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher);

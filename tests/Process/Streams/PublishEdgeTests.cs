@@ -39,6 +39,25 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
     }
 
     [Fact]
+    public async Task PullThroughAnImport_WaitsOnlyWhileItsClientListens()
+    {
+        await using var owner = await CreateAsync("");
+        await using var guest = await ConnectAsync("guest");
+        await owner.PutConsumerAsync(_stream);
+        var jobs = guest.Connection.Subscribe($"jobs.{_stream}");
+        guest.Send($"next.{_stream}", """{"batch":2}""", replyTo: $"jobs.{_stream}");
+        owner.Send($"{_stream}.a", "job");
+        Assert.Equal("job", (await jobs.NextAsync()).Text);
+        Assert.Equal(1, await CountWaitingAsync());
+
+        guest.Connection.Unsubscribe(jobs);
+        await guest.Connection.RoundTripAsync();
+        Assert.Equal(0, await CountWaitingAsync());
+
+        async Task<int> CountWaitingAsync() => (await owner.Connection.AskJetStreamAsync($"CONSUMER.INFO.{_stream}.c")).GetProperty("num_waiting").GetInt32();
+    }
+
+    [Fact]
     public async Task FastBatch_PassesAServiceImport_WithAllItsAnswers()
     {
         await using var owner = await ConnectAsync();
@@ -191,12 +210,17 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
             max_payload: 33MB
             jetstream { limits { batch { max_bytes: 40MB } } }
             accounts {
-              OWNER { jetstream: enabled, users: [ { user: owner, password: owner } ], exports: [ { service: shared }, { service: help }, { stream: today } ] }
+              OWNER {
+                jetstream: enabled
+                users: [ { user: owner, password: owner } ]
+                exports: [ { service: shared }, { service: help }, { stream: today }, { service: "$JS.API.CONSUMER.MSG.NEXT.*.c", response_type: stream } ]
+              }
               GUEST {
                 users: [ { user: guest, password: guest } ]
                 imports: [
                   { service: { account: OWNER, subject: shared } }
                   { service: { account: OWNER, subject: help }, to: "ask.>" }
+                  { service: { account: OWNER, subject: "$JS.API.CONSUMER.MSG.NEXT.*.c" }, to: "next.*" }
                   { stream: { account: OWNER, subject: today }, to: "news.*" }
                 ]
               }
