@@ -43,6 +43,8 @@ internal sealed partial class ChannelConsumers(
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
 
+    private readonly Task<JobsInHand> _jobs = channel.QueryAsync(machine => InheritJobs(channel, machine, services.Time));
+
     /// <summary>Volatile consumers by name. Their positions are not in the log, and are lost when this silo stops leading.</summary>
     private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
 
@@ -178,6 +180,7 @@ internal sealed partial class ChannelConsumers(
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         Table.Remove(name);
         _volatile.TryRemove(name, out _);
+        delivery.Jobs?.Forget(name);
         ForgetNames();
         return true;
     }
@@ -299,6 +302,20 @@ internal sealed partial class ChannelConsumers(
     {
         _isOver = true;
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
+    }
+
+    private static JobsInHand InheritJobs(ChannelReplica channel, ChannelStateMachine machine, TimeProvider time)
+    {
+        var jobs = new JobsInHand(time);
+        if (channel.Stream?.Retention == StreamRetention.WorkQueue)
+        {
+            foreach (var consumer in machine.Consumers)
+            {
+                jobs.Inherit(consumer);
+            }
+        }
+
+        return jobs;
     }
 
     /// <summary>Starts a consumer's delivery, and retries for as long as this silo leads, since nothing else would start it.</summary>
@@ -517,6 +534,7 @@ internal sealed partial class ChannelConsumers(
             if (hasOtherFilter)
             {
                 await delivery.HoldAsync();
+                restarts |= delivery.HasLeftJobs;
             }
 
             if (await NumberOfAsync(settings.Name) is { } number)
@@ -574,6 +592,7 @@ internal sealed partial class ChannelConsumers(
 
     private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState start, ulong? number)
     {
+        var jobs = await _jobs;
         var executor = new SerialExecutor(services.Scheduler, OnFailed);
         var delivery = await executor.RunAsync(() => Task.FromResult(new ConsumerDelivery(
             channel, settings, start, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
@@ -590,6 +609,7 @@ internal sealed partial class ChannelConsumers(
             SavesTimes = SavesTimes,
             RaiseLevel = () => raiseLevel(FormatLevels.ConsumerTimes),
             Letters = letters,
+            Jobs = jobs,
             LetterNotDeleted = (exception, letter) => LogLetterNotDeleted(exception, letter.Letter, letter.Stream, settings.Name, channel.Name.Described),
             LetterRefused = (consumer, sequence, reason) =>
             {

@@ -178,10 +178,6 @@ internal sealed partial class ConsumerDelivery
         return true;
     }
 
-    /// <summary>Whether a job of a work queue was held under an earlier filter, and may belong to another consumer by now.</summary>
-    private bool IsLeftToOthers(in Record record) =>
-        Channel.Stream?.Retention == StreamRetention.WorkQueue && _matches?.Filter.Matches(Channel.Subjects.Of(record)) == false;
-
     private void SweepIfDue(long now)
     {
         if (_order is not { WaitingCount: > 0 } order || now < _sweepsAt)

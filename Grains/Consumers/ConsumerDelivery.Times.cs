@@ -55,7 +55,7 @@ internal sealed partial class ConsumerDelivery
             {
                 // Rounded up, so that a message never comes early.
                 var left = ((dueAt - Now) / TimeSpan.TicksPerMillisecond) + 2;
-                report.Failed[i].Wait = new RedeliveryWait { DueAt = UnixMilliseconds + left, IsSent = isSent, IsSaved = isSaved };
+                report.Failed[i].Wait = new RedeliveryWait { DueAt = UnixMilliseconds + left, Length = left, IsSent = isSent, IsSaved = isSaved };
                 if (!isSaved && !_hasUnsavedWaits)
                 {
                     _hasUnsavedWaits = true;

@@ -53,7 +53,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Limits the delivery rate; null if messages are sent as fast as they are read.</summary>
     private DeliveryPace? _pace;
 
-    /// <summary>Time until which the pace holds back the next message.</summary>
+    /// <summary>Time until which the pace, or a worker of another consumer, holds back the next message.</summary>
     private long? _nextAt;
     private int _samples;
 
@@ -184,6 +184,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _isHeld = true;
         Pass(_searchedTo);
         PassedTo = Math.Max(PassedTo, _plan.LastSent);
+        ShareJobsInHand();
         return Progress is not { } progress || await progress.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
     });
 
@@ -255,6 +256,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             }
 
             NoteAckForLetter(ack);
+            var isFinished = false;
             if (ack.Meaning == AckMeaning.Ended && HasDeadLetters)
             {
                 Terminate(ack);
@@ -263,6 +265,12 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             {
                 Acknowledge(done);
                 _order?.Finish(ack.Sequence);
+                isFinished = true;
+            }
+
+            if (Jobs is { } jobs && jobs.MayHave(ack.Sequence))
+            {
+                ShareAnswer(jobs, ack, isFinished);
             }
         }
 
@@ -627,7 +635,12 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
     private bool HasToWait(in Record record, long now)
     {
-        if (_pace is { } pace && pace.DueAt(StoredAt(record), SizeOf(record)) is var due && due > now)
+        if (IsWithAnother(record.Sequence))
+        {
+            _nextAt = now + HandOverPause;
+            _receivers.DismissHasty();
+        }
+        else if (_pace is { } pace && pace.DueAt(StoredAt(record), SizeOf(record)) is var due && due > now)
         {
             _nextAt = due;
         }
@@ -635,11 +648,12 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return _nextAt is not null;
     }
 
-    /// <summary>Reads a message; false if it is gone, or was sent again for another consumer.</summary>
+    /// <summary>Reads a message; false if it is gone, was sent again for another consumer, or is a job that another has finished.</summary>
     private bool TryRead(RecordReader reader, ulong sequence, out Record record)
     {
         record = default;
-        return !Channel.IsDeleted(sequence) && reader.TryRead(sequence, out record) && (record.Headers.IsEmpty || !IsWithheld(record));
+        return !Channel.IsDeleted(sequence) && !IsFinishedByAnother(sequence)
+            && reader.TryRead(sequence, out record) && (record.Headers.IsEmpty || !IsWithheld(record));
     }
 
     private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp)
@@ -655,7 +669,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             return true;
         }
 
-        return !HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes);
+        return TryLeave(record) || (!HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes));
     }
 
     /// <summary>Delivers a message that is already read, with its count of deliveries and the number of other messages that wait for their keys.</summary>
@@ -758,6 +772,10 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _plan.End(sequence);
         _order?.Finish(sequence);
         Progress?.Acknowledge(new SequenceRange(sequence, sequence));
+        if (Jobs is { } jobs && jobs.MayHave(sequence))
+        {
+            jobs.Finish(Settings.Name, sequence);
+        }
     }
 
     /// <summary>Skips the messages up to this sequence, which the consumer does not want.</summary>

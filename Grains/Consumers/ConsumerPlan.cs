@@ -61,7 +61,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             {
                 if (!Failed.IsGivenUp(sequence))
                 {
-                    Resume(sequence, state!.Waits.GetValueOrDefault(sequence), now, NotBefore(state.Activity, unixMilliseconds));
+                    Resume(sequence, state!.Waits.GetValueOrDefault(sequence), now, unixMilliseconds);
                 }
             }
         }
@@ -142,6 +142,13 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>The failed deliveries that the log has counted, judged by a consumer's limit.</summary>
     public static FailedDeliveries FailedOf(ConsumerSettings settings, SubscriptionSnapshot? state) => FailedDeliveries.Of(PolicyOf(settings), state?.Failed);
 
+    /// <summary>The rest of a logged wait. It is no more than was left when it was logged, or a leader whose clock is hours behind would add those.</summary>
+    public static long TicksLeft(RedeliveryWait wait, long unixMilliseconds)
+    {
+        var latest = unixMilliseconds + Math.Clamp(wait.Length, 0, MaxWaitMilliseconds);
+        return (Math.Clamp(wait.DueAt, unixMilliseconds, latest) - unixMilliseconds) * TimeSpan.TicksPerMillisecond;
+    }
+
     /// <summary>
     /// Applies new settings. Given-up messages stay so, and a lower limit gives up more. A changed ack wait or backoff also applies to pending
     /// messages, counted from the start of their wait. At a new address they are due at once, unless their last delivery is made.
@@ -195,6 +202,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         !_pending.TryGet(sequence, out var sent) || !sent.IsWaitLogged || sent.IsGivenUp ? null
         : sent.DueAt == DeliveryPump.Never ? (sent.Since, false)
         : (sent.DueAt, !sent.IsCounted);
+
+    /// <summary>Until when a worker may have a message: the end of its ack wait. 0 if it is not pending, or its worker has given it back.</summary>
+    public long FindAckDeadline(ulong sequence) =>
+        _pending.TryGet(sequence, out var sent) && sent.DueAt != DeliveryPump.Never && !(sent.IsCounted && sent.IsWaitLogged) ? sent.DueAt : 0;
 
     /// <summary>Has the next report repeat all delays and backoffs.</summary>
     public void RenewLoggedWaits()
@@ -425,10 +436,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>The present is no earlier than the last activity. Otherwise a leader whose clock is hours behind would add those to each wait.</summary>
-    private static long NotBefore(ConsumerActivity? activity, long unixMilliseconds) =>
-        activity is null ? unixMilliseconds : Math.Max(unixMilliseconds, Math.Max(activity.LastDelivery, activity.LastAck) / 1_000_000);
-
     /// <summary>Makes a message pending again that an earlier leader sent.</summary>
     private void Resume(ulong sequence, RedeliveryWait? wait, long now, long unixMilliseconds)
     {
@@ -440,11 +447,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return;
         }
 
-        var left = Math.Clamp(wait.DueAt, unixMilliseconds, unixMilliseconds + MaxWaitMilliseconds) - unixMilliseconds;
         Keep(sequence, new Sent
         {
             Deliveries = wait.IsSent ? 1 + failed : Math.Max(1, failed),
-            DueAt = now + (left * TimeSpan.TicksPerMillisecond),
+            DueAt = now + TicksLeft(wait, unixMilliseconds),
             IsCounted = !wait.IsSent,
             IsWaitLogged = true,
         });

@@ -137,7 +137,8 @@ internal static class SavedProgress
         // The file has whole seconds, rounded down.
         var wait = settings.Backoff.Length > 0 ? settings.Backoff[Math.Min(message.Deliveries, settings.Backoff.Length - 1)] : settings.AckWait;
         var dueAt = ((Math.Clamp(second, 0, uint.MaxValue * 4L) + 1) * 1000) + (wait.Ticks / TimeSpan.TicksPerMillisecond);
-        return dueAt > now / 1_000_000 ? new RedeliveryWait { DueAt = dueAt, IsSent = true } : null;
+        var left = dueAt - (now / 1_000_000);
+        return left > 0 ? new RedeliveryWait { DueAt = dueAt, Length = left, IsSent = true } : null;
     }
 
     private static SubscriptionRecord Parse(byte[] bytes)

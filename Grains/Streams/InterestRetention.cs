@@ -33,6 +33,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>The same for single acks, whatever the consumer's filter is by now.</summary>
     private readonly RangeSet _acknowledged = new();
 
+    /// <summary>Those of them that a consumer of a work queue has acknowledged. The consumer that has their subject by now no longer needs them.</summary>
+    private readonly RangeSet _doneJobs = new();
+
     /// <summary>
     /// Messages that a reset beyond the end has skipped. That may be a mistake, so earlier acks of other readers no longer count, as with nats-server. It
     /// forgets this at a restart, and so does the next leader.
@@ -205,6 +208,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         {
             _finished.Clear();
             _acknowledged.Clear();
+            _doneJobs.Clear();
         }
 
         return removed;
@@ -229,7 +233,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         foreach (var need in FindNeeds(subject))
         {
-            if (need.Includes(sequence) && need != finished?.By)
+            if (need.Includes(sequence) && need != finished?.By && !(need.Subscription?.Consumer is not null && _doneJobs.Contains(sequence)))
             {
                 return false;
             }
@@ -261,11 +265,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             return;
         }
 
+        var areJobs = stream.Settings.Retention == StreamRetention.WorkQueue && need.Subscription.Consumer is not null;
         for (var i = 0; i < pending.Ranges.Count && pending.Ranges[i].First <= need.PassedTo; i++)
         {
             foreach (var range in progress.Acknowledged)
             {
-                _acknowledged.Add(new SequenceRange(Math.Max(range.First, pending.Ranges[i].First), Math.Min(range.Last, pending.Ranges[i].Last)));
+                var done = new SequenceRange(Math.Max(range.First, pending.Ranges[i].First), Math.Min(range.Last, pending.Ranges[i].Last));
+                _acknowledged.Add(done);
+                if (areJobs)
+                {
+                    _doneJobs.Add(done with { Last = Math.Min(done.Last, need.PassedTo) });
+                }
             }
         }
     }

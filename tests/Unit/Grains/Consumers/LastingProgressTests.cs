@@ -41,6 +41,27 @@ public sealed class LastingProgressTests
     }
 
     [Fact]
+    public async Task DelayOfANak_DoesNotGrowUnderLeadersWhoseClocksAreBehind()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a");
+        var consumer = await fixture.CreateAsync(Plain);
+        await ReceiveAsync(fixture, 1);
+        await PutOffAsync(consumer, 1, 60 * Minute);
+
+        // The second leader delivers and takes an ack, so the last activity in the log is by its clock too.
+        fixture.Time.AdjustTime(fixture.Time.GetUtcNow() - (600 * Minute));
+        consumer = await LeadAsync(fixture);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1, 2);
+        await AckAsync(consumer, 2);
+
+        consumer = await LeadAsync(fixture);
+        Assert.Equal(2UL, await CountAfterAsync(fixture, consumer, 59 * Minute));
+        Assert.Equal(3UL, await CountAfterAsync(fixture, consumer, 2 * Minute));
+    }
+
+    [Fact]
     public async Task BesideAnOlderServer_TimesOutlastTheirLeader_AndStayOutOfCheckpointsUntilItIsUpgraded()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
@@ -122,12 +143,12 @@ public sealed class LastingProgressTests
         var change = await fixture.Consumers.PutAsync(Plain with { StartProgress = [0xFF] }, ConsumerIntent.Create);
         Assert.Equal(ConsumerOutcome.Unavailable, change.Outcome);
 
-        var all = new Range { Last = ulong.MaxValue };
+        var (all, endless) = (new Range { Last = ulong.MaxValue }, new RedeliveryWait { DueAt = long.MaxValue, Length = long.MaxValue });
         var wild = new SubscriptionRecord
         {
             LastSent = ulong.MaxValue,
             Pending = { all, all },
-            Failed = { new FailedMessage { Sequence = 9 }, new FailedMessage { Sequence = 1, Deliveries = 1, Wait = new() { DueAt = long.MaxValue } } },
+            Failed = { new FailedMessage { Sequence = 9 }, new FailedMessage { Sequence = 1, Deliveries = 1, Wait = endless } },
         };
         var consumer = await fixture.CreateAsync(Plain with { StartProgress = wild.ToByteArray() });
         Assert.Equal(2, (await consumer.InspectAsync()).AckPendingCount);

@@ -1,0 +1,110 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Channels;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// The jobs of a work queue that workers had when the filter of their consumer changed. Another consumer may have their subjects by now. It waits for such a
+/// job until the worker has answered or its ack wait is over, and passes over one that was finished. One for each leader of a stream. Any thread.
+/// </summary>
+internal sealed class JobsInHand(TimeProvider time)
+{
+    /// <summary>Stands for the deadline of a job that its worker has finished.</summary>
+    private const long Finished = long.MaxValue;
+
+    private readonly long _started = time.GetTimestamp();
+
+    /// <summary>The ends of the ack waits, by consumer and sequence.</summary>
+    private readonly ConcurrentDictionary<string, ConcurrentDictionary<ulong, long>> _deadlines = new(StringComparer.Ordinal);
+
+    /// <summary>The newest job that was ever noted, so that all later ones cost one comparison.</summary>
+    private ulong _last;
+
+    private long Now => time.GetElapsedTime(_started).Ticks;
+
+    /// <summary>Notes the jobs that a consumer of an earlier leader had delivered under a former filter. On the channel's worker.</summary>
+    public void Inherit(SubscriptionState consumer)
+    {
+        if (consumer.Consumer is not { } record || consumer.Pending.IsEmpty || consumer.FirstUnacknowledged > record.PassedTo)
+        {
+            return;
+        }
+
+        // Where a consumer orders by key, only the pending messages with a count were delivered.
+        var settings = ConsumerCodec.ToSettings(record, consumer.DurableName);
+        var delivered = settings.OrderBy.Length > 0 ? consumer.Failed.Keys : ListPending(consumer);
+        var (failed, now) = (ConsumerPlan.FailedOf(settings, SubscriptionSnapshot.Of(consumer)), time.GetUtcNow().ToUnixTimeMilliseconds());
+        Set(settings.Name, delivered.Where(sequence => sequence <= record.PassedTo && !failed.IsGivenUp(sequence)).Select(sequence =>
+            (sequence, consumer.Waits?.GetValueOrDefault(sequence) switch
+            {
+                null => settings.AckWait.Ticks,
+                { IsSent: true } backoff => ConsumerPlan.TicksLeft(backoff, now),
+                _ => 0,
+            })));
+    }
+
+    /// <summary>Replaces the jobs of a consumer, each with the ticks that are left of its ack wait. One call at a time.</summary>
+    public void Set(string consumer, IEnumerable<(ulong Sequence, long Left)> jobs)
+    {
+        var deadlines = new ConcurrentDictionary<ulong, long>();
+        foreach (var (sequence, left) in jobs)
+        {
+            deadlines[sequence] = Now + left;
+            Volatile.Write(ref _last, Math.Max(_last, sequence));
+        }
+
+        if (deadlines.IsEmpty)
+        {
+            Forget(consumer);
+        }
+        else
+        {
+            _deadlines[consumer] = deadlines;
+        }
+    }
+
+    public void Forget(string consumer) => _deadlines.TryRemove(consumer, out _);
+
+    /// <summary>False if no consumer has this job here, which is the usual case.</summary>
+    public bool MayHave(ulong sequence) => sequence <= Volatile.Read(ref _last);
+
+    /// <summary>Notes the ticks that are left of a job's ack wait after an answer of its worker.</summary>
+    public void Renew(string consumer, ulong sequence, long left) => Change(consumer, sequence, Now + left);
+
+    public void Finish(string consumer, ulong sequence) => Change(consumer, sequence, Finished);
+
+    public bool IsWithAnother(string consumer, ulong sequence) => FindDeadline(consumer, sequence) > Now;
+
+    public bool IsFinishedByAnother(string consumer, ulong sequence) => FindDeadline(consumer, sequence) == Finished;
+
+    private static IEnumerable<ulong> ListPending(SubscriptionState consumer)
+    {
+        foreach (var range in consumer.Pending.Ranges)
+        {
+            for (var sequence = range.First; sequence <= range.Last; sequence++)
+            {
+                yield return sequence;
+            }
+        }
+    }
+
+    private void Change(string consumer, ulong sequence, long deadline)
+    {
+        if (_deadlines.TryGetValue(consumer, out var deadlines) && deadlines.TryGetValue(sequence, out var former) && former != Finished)
+        {
+            deadlines[sequence] = deadline;
+        }
+    }
+
+    /// <summary>The latest deadline that a job has with any consumer but one.</summary>
+    private long FindDeadline(string except, ulong sequence)
+    {
+        var latest = 0L;
+        foreach (var (consumer, deadlines) in _deadlines)
+        {
+            latest = consumer == except ? latest : Math.Max(latest, deadlines.GetValueOrDefault(sequence));
+        }
+
+        return latest;
+    }
+}

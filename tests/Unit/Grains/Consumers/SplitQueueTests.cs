@@ -1,0 +1,125 @@
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces.Streams;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Consumers;
+
+/// <summary>A worker has job 1 of a work queue when its consumer is narrowed to <c>s.a</c>, and another consumer takes the job's subject, <c>s.b</c>.</summary>
+public sealed class SplitQueueTests
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+    private static readonly ConsumerSettings Whole = new() { Name = "c", Stream = "S", Protocol = 1, MaxPending = 100, Address = "to", AckWait = 10 * Minute };
+    private static readonly ConsumerSettings Other = Whole with { Name = "other", Address = "other", Filters = ["s.b"], AckWait = 600 * Minute };
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("subject", false)]
+    [InlineData("subject", true)]
+    public async Task JobThatItsWorkerFinishes_IsNotDeliveredAgain_AndNotOvertaken(string order, bool hasNewLeader)
+    {
+        await using var fixture = await NarrowAsync(order);
+        await fixture.PublishAsync("s.b");
+        await fixture.CreateAsync(Other with { OrderBy = order });
+        if (hasNewLeader)
+        {
+            fixture.Lead();
+        }
+
+        Assert.Equal((1UL, 0UL), await CountAfterAsync(fixture, 9 * Minute));
+        await AnswerAsync(fixture, new(1, AckMeaning.Progress));
+        Assert.Equal((1UL, 0UL), await CountAfterAsync(fixture, 9 * Minute));
+        await AnswerAsync(fixture, new(1));
+        await CountAfterAsync(fixture, Minute);
+        Assert.Equal(2UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
+        await fixture.AssertMessagesAsync(2);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("subject", false)]
+    [InlineData("subject", true)]
+    public async Task JobThatItsWorkerDoesNotFinish_GoesToTheOtherConsumerAlone(string order, bool isRefused)
+    {
+        await using var fixture = await NarrowAsync(order);
+        await fixture.CreateAsync(Other);
+        Assert.Equal((1UL, 0UL), await CountAfterAsync(fixture, Minute));
+        if (isRefused)
+        {
+            await AnswerAsync(fixture, new(1, AckMeaning.Again, Deliveries: 1));
+        }
+
+        await CountAfterAsync(fixture, isRefused ? Minute : 10 * Minute);
+        Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
+        Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 20 * Minute));
+
+        fixture.Lead();
+        await CountAfterAsync(fixture, Minute);
+        Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 20 * Minute));
+        await fixture.AssertMessagesAsync(1);
+    }
+
+    [Fact]
+    public async Task Ack_RemovesTheJobThoughTheOtherConsumerHasNotComeToIt()
+    {
+        await using var fixture = await NarrowAsync(order: "");
+        await fixture.CreateAsync(Other with { Address = "" });
+        await AnswerAsync(fixture, new(1));
+        await fixture.AssertMessagesAsync();
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("subject")]
+    public async Task JobThatWasLeftToOthers_ComesAgainIfTheFilterIsPutBack(string order)
+    {
+        await using var fixture = await NarrowAsync(order);
+        await AnswerAsync(fixture, new(1, AckMeaning.Again, Deliveries: 1));
+        await fixture.Consumers.PutAsync(Whole with { OrderBy = order, Config = [2] }, ConsumerIntent.Update);
+        await ConsumerFixture.EndTurnAsync((await fixture.Consumers.FindAsync("c"))!);
+        fixture.Time.Advance(11 * Minute);
+        Assert.Equal([1UL, 1UL], (await fixture.Inboxes["to"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+    }
+
+    [Fact]
+    public async Task JobThatWasLeftToOthers_TakesALateAck()
+    {
+        await using var fixture = await NarrowAsync(order: "");
+        await AnswerAsync(fixture, new(1, AckMeaning.Again, Deliveries: 1));
+        await AnswerAsync(fixture, new(1));
+        await fixture.AssertMessagesAsync();
+    }
+
+    private static async Task<ConsumerFixture> NarrowAsync(string order)
+    {
+        var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        await fixture.PublishAsync("s.b");
+        await fixture.CreateAsync(Whole with { OrderBy = order });
+        await fixture.Inboxes["to"].ReceiveAsync(1);
+        await fixture.Consumers.PutAsync(Whole with { OrderBy = order, Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        return fixture;
+    }
+
+    private static async Task AnswerAsync(ConsumerFixture fixture, ConsumerAck ack) =>
+        await (await fixture.Consumers.FindAsync("c"))!.AcknowledgeAsync([ack], isConfirmed: true);
+
+    /// <summary>Lets time pass, and counts the deliveries of both consumers.</summary>
+    private static async Task<(ulong First, ulong Other)> CountAfterAsync(ConsumerFixture fixture, TimeSpan time)
+    {
+        await CountAsync("other");
+        await CountAsync("c");
+        fixture.Time.Advance(time);
+        return (await CountAsync("c"), await CountAsync("other"));
+
+        async Task<ulong> CountAsync(string name)
+        {
+            // The first turn asks the log for a reservation, which the second one can use.
+            var consumer = (await fixture.Consumers.FindAsync(name))!;
+            consumer.Resume();
+            await consumer.AcknowledgeAsync([], isConfirmed: true);
+            await consumer.AcknowledgeAsync([], isConfirmed: true);
+            return (await consumer.InspectAsync()).DeliveryCount;
+        }
+    }
+}
