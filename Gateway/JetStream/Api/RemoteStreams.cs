@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.LiveMigration;
@@ -14,6 +15,9 @@ namespace Bayou.Gateway.JetStream.Api;
 internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFactory grains, StoredMessages stored, string? domain, TimeProvider time)
     : IRemoteStreams
 {
+    /// <summary>Kept beside the settings, since each source looks up its own, and a stream may have thousands.</summary>
+    private static readonly ConditionalWeakTable<StreamSettings, ILookup<string, string?>> DeliverSubjects = [];
+
     /// <summary>Null for a cluster by itself.</summary>
     public SuperCluster? SuperCluster { get; init; }
 
@@ -25,8 +29,8 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
     {
         if (origin.External is null)
         {
-            var named = SettingsCodec.ConfigOf(stream).Origins.FirstOrDefault(one => one.ToSource().Key == origin.Key)?.Consumer;
-            origin = origin with { External = new ExternalOrigin(CopyConsumerNames.OwnApi, named?.DeliverSubject ?? "", Id: "") };
+            var named = DeliverSubjects.GetValue(stream, ListDeliverSubjects)[origin.Key].FirstOrDefault();
+            origin = origin with { External = new ExternalOrigin(CopyConsumerNames.OwnApi, named ?? "", Id: "") };
         }
 
         var account = ChannelKey.Parse(stream.Name).Account;
@@ -53,6 +57,10 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
 
     public Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun) =>
         MovingTo(ChannelKey.Parse(stream.Name).Account).FinishAsync(AccountStreams.Shown(stream), handover, dryRun);
+
+    /// <summary>The subjects to which the prepared consumers of a stream's origins deliver, by the keys of the origins.</summary>
+    private static ILookup<string, string?> ListDeliverSubjects(StreamSettings stream) => SettingsCodec.ConfigOf(stream).Origins
+        .ToLookup(static origin => origin.ToSource().Key, static origin => origin.Consumer?.DeliverSubject, StringComparer.Ordinal);
 
     private RemoteApi Connect(string account, string prefix) =>
         new(new AccountConnection(() => (find(account).Router, find(account).Replies)), prefix, "$JSC.R", time);

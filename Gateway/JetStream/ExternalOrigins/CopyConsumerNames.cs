@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -13,7 +14,11 @@ internal sealed class CopyConsumerNames(StreamSettings stream, string? domain)
     /// <summary>The prefix for an origin in another cluster: this server's own API finds its home.</summary>
     public const string OwnApi = "$JS.API";
 
-    private readonly ILookup<string, StreamSource> _sourcesByName = stream.Sources.ToLookup(static source => source.Name, StringComparer.Ordinal);
+    /// <summary>Kept beside the list, since the reader of each source names its consumer, and a stream may have thousands.</summary>
+    private static readonly ConditionalWeakTable<StreamSource[], ILookup<string, StreamSource>> SourcesByName = [];
+
+    private readonly ILookup<string, StreamSource> _sourcesByName =
+        SourcesByName.GetValue(stream.Sources, static sources => sources.ToLookup(static source => source.Name, StringComparer.Ordinal));
 
     /// <summary>Stands for the stream with its account and domain.</summary>
     public string Owner { get; } = OwnerOf(ChannelKey.Parse(stream.Name), domain);

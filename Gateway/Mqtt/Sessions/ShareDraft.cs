@@ -12,6 +12,9 @@ internal sealed class ShareDraft
     private readonly SortedSet<ulong> _returned;
     private readonly Predicate<string> _isReachable;
 
+    /// <summary>Where each member was last seen in the list. Every member is settled in each update, so a search for each would take the square.</summary>
+    private readonly Dictionary<long, int> _places = [];
+
     /// <param name="stored">The current version; null if there is none.</param>
     /// <param name="isReachable">Whether a server can be reached. Members at the others get no messages.</param>
     public ShareDraft(SessionRecord? stored, Predicate<string> isReachable)
@@ -63,8 +66,8 @@ internal sealed class ShareDraft
     /// <summary>Takes what a member has done with its messages. One that has unsubscribed leaves with its last message.</summary>
     public void Settle(long id, IReadOnlySet<ulong> completed, IReadOnlySet<ulong> refused, bool isSubscribed)
     {
-        var index = _members.FindIndex(member => member.Id == id && member.Server is not null);
-        if (index < 0)
+        var index = FindPlace(id);
+        if (index < 0 || _members[index].Server is null)
         {
             return;
         }
@@ -181,6 +184,23 @@ internal sealed class ShareDraft
         }
 
         return false;
+    }
+
+    /// <summary>The index of a member; -1 if there is none. Only after a member has come or gone is the list read again.</summary>
+    private int FindPlace(long id)
+    {
+        if (_places.TryGetValue(id, out var known) && known < _members.Count && _members[known].Id == id)
+        {
+            return known;
+        }
+
+        _places.Clear();
+        for (var i = 0; i < _members.Count; i++)
+        {
+            _places[_members[i].Id] = i;
+        }
+
+        return _places.GetValueOrDefault(id, -1);
     }
 
     private int RoomOf(MemberRecord member) =>
