@@ -20,8 +20,9 @@ public interface IChannelGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Publish"), ResponseTimeout("00:00:02")]
     ValueTask<PublishResult> PublishAsync(BatchBytes batch);
 
+    /// <summary>Makes no subscription once <paramref name="timeLeft"/> is over: its client has had an error, and could not close it.</summary>
     [Alias("Subscribe")]
-    Task<SubscribeResult> SubscribeAsync(SubscribeRequest request);
+    Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null);
 
     /// <summary>Ends a member's subscription; null, or the error text for the client.</summary>
     [Alias("Unsubscribe")]

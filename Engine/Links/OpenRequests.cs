@@ -1,3 +1,5 @@
+using Bayou.Records.Retries;
+
 namespace Bayou.Links;
 
 /// <summary>
@@ -8,12 +10,12 @@ namespace Bayou.Links;
 /// </summary>
 public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan timeout, ulong firstNumber, TAnswer lost, bool isFollowedAtOnce = false)
 {
-    /// <summary>Time after which a request is repeated, since it or its answer may have been lost with a link.</summary>
-    private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(500);
-
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, Request> _open = [];
     private ulong _nextNumber = firstNumber;
+
+    /// <summary>Time after which a request is repeated, since it or its answer may have been lost with a link.</summary>
+    private TimeSpan RepeatInterval => CallTimes.Of(time).LinkTimeout / 4;
 
     /// <summary>
     /// Registers a request; returns the number that its answer must carry, and a task for the answer. <paramref name="isLost"/> tells when no answer will come;

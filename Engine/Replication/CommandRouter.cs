@@ -11,10 +11,8 @@ namespace Bayou.Replication;
 /// Brings commands for a group to the silo that leads it, and the results back. A command that found no leader is retried until its time is up. If a command's
 /// outcome is unknown, that is reported, and the caller checks the state before it goes on.
 /// </summary>
-internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Replica?> find, Func<GroupId, ReplicaWorker> workerOf, TimeSpan timeout)
+internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Replica?> find, Func<GroupId, ReplicaWorker> workerOf)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-
     private readonly AwaitedReplies<ulong, CommandResult> _asked = new();
     private ulong _nextRequest = services.Peers.Current.FirstRequest;
 
@@ -22,7 +20,8 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     /// <exception cref="ReplicaUnavailableException">No leader was found in time, or the outcome of the command is unknown.</exception>
     public async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> command, Func<object?, byte[]> encode)
     {
-        var deadline = services.Now + timeout.Ticks;
+        var times = CallTimes.Of(services.Time);
+        var (deadline, pauses) = (services.Now + times.RetryTime.Ticks, times.CallPauses());
         if (find(group)?.KnownLeader is { } known && known != services.Peers.Current.NameOf(services.Peers.Current.Own)
             && await TryAskAsync(known, group, command) is { } answer)
         {
@@ -32,6 +31,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
 
         while (true)
         {
+            RequireTime();
             ReplicaUnavailableException failure;
             try
             {
@@ -52,7 +52,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
                 throw failure;
             }
 
-            await Task.Delay(Pause, services.Time);
+            await Task.Delay(pauses.Next(), services.Time);
         }
     }
 
@@ -69,12 +69,22 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     /// <summary>Completes the forwarded command that a result answers. Any thread.</summary>
     public void OnResult(CommandResult result) => _asked.Answer(result.Request, result);
 
+    /// <summary>Keeps a command from taking effect after its client has had an error.</summary>
+    private static void RequireTime()
+    {
+        if (RequestDeadline.Passed.IsCancellationRequested)
+        {
+            throw new ReplicaUnavailableException("The request has waited for a leader as long as it may.") { Reason = ReplicaUnavailability.NoQuorum };
+        }
+    }
+
     private Replica Local(GroupId group) =>
         find(group) ?? throw new ReplicaUnavailableException("This server has no replica of the group yet.") { Reason = ReplicaUnavailability.NoQuorum };
 
     /// <summary>Sends a command to the presumed leader and returns the result; null if that silo is not alive, or does not lead after all.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAskAsync(string leader, GroupId group, ReadOnlyMemory<byte> command)
     {
+        RequireTime();
         var target = services.Peers.Current.NumberOf(leader);
         if (!services.Liveness.IsAlive(target))
         {
@@ -85,7 +95,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         using var asked = _asked.Expect(request);
         var content = new Command { Group = group.Value, Request = request, Data = ByteString.CopyFrom(command.Span) };
         workerOf(group).Post(new Sending(target, PeerLane.Control, FrameItem.Command, content));
-        if (!await asked.Reply.EndsWithinAsync(services.Options.ProposalTimeout + Pause, services.Time))
+        if (!await asked.Reply.EndsWithinAsync(services.Options.ProposalTimeout + services.Options.Tick, services.Time))
         {
             throw new ReplicaUnavailableException($"Server {leader} was given a command and did not answer.");
         }

@@ -232,17 +232,24 @@ public sealed class StreamingService : IDisposable
 /// <summary>Cancels a request when it times out, or when the cluster that should answer it is out of reach.</summary>
 public sealed class RequestLimit : IDisposable
 {
+    private readonly TimeSpan _timeLimit;
+    private readonly TimeProvider _time;
+    private readonly long _begun;
     private readonly CancellationTokenSource _overdue;
     private readonly CancellationTokenSource _either;
 
     public RequestLimit(TimeSpan timeLimit, TimeProvider time, CancellationToken withdrawn)
     {
+        (_timeLimit, _time, _begun) = (timeLimit, time, time.GetTimestamp());
         _overdue = new CancellationTokenSource(TimerRange.Fit(timeLimit), time);
         _either = CancellationTokenSource.CreateLinkedTokenSource(_overdue.Token, withdrawn);
         Reached = _either.Token;
     }
 
     public CancellationToken Reached { get; }
+
+    /// <summary>The time until the limit is reached; not above zero after that.</summary>
+    public TimeSpan Left => _timeLimit - _time.GetElapsedTime(_begun);
 
     public void Dispose()
     {

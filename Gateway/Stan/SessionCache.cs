@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Stan;
 
@@ -18,8 +19,6 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
     private readonly ConcurrentDictionary<string, GatewaySession> _byClientId = new(StringComparer.Ordinal);
     private int _removeCount;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
-
     /// <summary>Maps the account's names to the cluster's.</summary>
     public StanKeys Keys { get; } = keys ?? StanKeys.Global;
 
@@ -28,6 +27,8 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
 
     /// <summary>A counter that is incremented before and after sessions are removed, for <see cref="HasKeptAll"/>.</summary>
     public int Removals => Volatile.Read(ref _removeCount);
+
+    private TimeSpan Pause => CallTimes.Of(time).FirstPause * 2;
 
     /// <summary>Whether every session that was found after <see cref="Removals"/> had this value is open still.</summary>
     public bool HasKeptAll(int removals) => Removals == removals && isCurrent();

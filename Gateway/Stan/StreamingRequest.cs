@@ -29,6 +29,9 @@ internal sealed class StreamingRequest(
     /// <summary>Cancelled when the server should stop working on the request; its client is told that it failed.</summary>
     public CancellationToken GivenUp => limit.Reached;
 
+    /// <summary>The time until the request is overdue.</summary>
+    public TimeSpan TimeLeft => limit.Left;
+
     /// <summary>Whether the sender does not wait for the answer any more.</summary>
     public bool IsAbandoned => replyTo.Length > 0 && !replies.Reaches(replyTo);
 

@@ -75,7 +75,7 @@ internal sealed class SubscriptionRequests(
             time,
             () => isWildcard
                 ? grains.GetGrain<IClientGrain>(session.Client.Value).SubscribeAsync(channel.Value, asked)
-                : grains.GetChannel(channel.Value).SubscribeAsync(asked),
+                : grains.GetChannel(channel.Value).SubscribeAsync(asked, request.TimeLeft),
             request.GivenUp);
         if (result.Error is { } refusal)
         {

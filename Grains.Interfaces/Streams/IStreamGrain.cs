@@ -10,6 +10,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// <summary>
 /// Requests that apply to streams only: a second interface of the <see cref="IChannelGrain"/>, under the same key. No method here creates a channel; if there
 /// is none, the answer is null. So it is for a call that names a group other than 0, if the channel of this name has another one by now.
+/// A change is not begun once its <c>timeLeft</c> is over, because its client has had an error by then. Servers before 0.5.0 ignore that argument.
 /// </summary>
 // Earlier versions have the class in another namespace. In a cluster with one of them, Orleans would see two candidates and choose neither.
 [DefaultGrainType("channel")]
@@ -33,11 +34,11 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Removes messages, and returns how many.</summary>
     [Alias("Purge")]
-    Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0);
+    Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0, TimeSpan? timeLeft = null);
 
     /// <summary>Removes one message; false if it does not exist. An erasure also removes every copy from the disk soon afterwards.</summary>
     [Alias("Remove")]
-    Task<bool?> RemoveAsync(ulong sequence, bool isErasure);
+    Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null);
 
     /// <summary>
     /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> clients cannot publish to the stream.
@@ -72,16 +73,16 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Creates a consumer, or changes the one of this name, as far as <paramref name="intent"/> allows.</summary>
     [Alias("PutConsumer")]
-    Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0);
+    Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0, TimeSpan? timeLeft = null);
 
     [Alias("DeleteConsumer")]
-    Task<bool?> DeleteConsumerAsync(string name);
+    Task<bool?> DeleteConsumerAsync(string name, TimeSpan? timeLeft = null);
 
     /// <summary>
     /// Makes a consumer forget its deliveries and go on at a sequence or, with 0, after its ack floor. The answer has its figures before the next delivery.
     /// </summary>
     [Alias("ResetConsumer")]
-    Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence);
+    Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null);
 
     /// <summary>
     /// Delivers one of a consumer's dead letters to it again, and to no other: the original if the stream still has it, else a copy. If the letter
@@ -93,7 +94,7 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Takes the pin away from a consumer's pinned client; false if there is no such consumer.</summary>
     [Alias("Unpin")]
-    Task<bool?> UnpinAsync(string consumer);
+    Task<bool?> UnpinAsync(string consumer, TimeSpan? timeLeft = null);
 
     /// <summary>The stream's consumers, or only the named one if a name is given. A backup asks for them <paramref name="withProgress"/>.</summary>
     [AlwaysInterleave, Alias("InspectConsumers")]

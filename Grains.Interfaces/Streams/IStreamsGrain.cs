@@ -1,6 +1,6 @@
 namespace Bayou.Grains.Interfaces.Streams;
 
-/// <summary>The streams of the cluster. Any silo answers.</summary>
+/// <summary>The streams of the cluster. Any silo answers. <c>timeLeft</c> means the same as for <see cref="IStreamGrain"/>.</summary>
 [Alias("Bayou.IStreamsGrain")]
 public interface IStreamsGrain : IGrainWithIntegerKey
 {
@@ -9,7 +9,7 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// and stays unchanged.
     /// </summary>
     [Alias("Create")]
-    Task<StreamChange> CreateAsync(StreamSettings stream);
+    Task<StreamChange> CreateAsync(StreamSettings stream, TimeSpan? timeLeft = null);
 
     /// <summary>
     /// Says whether enough servers suit the replicas of a stream, and changes nothing. For one that <paramref name="isNew"/>, also whether its name and
@@ -23,11 +23,11 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// group that it has created, or 0 if it does not know it.
     /// </summary>
     [Alias("Update")]
-    Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null);
+    Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null, TimeSpan? timeLeft = null);
 
     /// <summary>Deletes a stream with all that it holds. With a group other than 0, only if the stream has that group.</summary>
     [Alias("Delete")]
-    Task<StreamChange> DeleteAsync(string name, ulong group = 0);
+    Task<StreamChange> DeleteAsync(string name, ulong group = 0, TimeSpan? timeLeft = null);
 
     /// <summary>The current settings of a stream, which may be a NATS Streaming channel; null if there is none.</summary>
     [Alias("Find")]

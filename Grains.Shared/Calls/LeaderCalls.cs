@@ -71,7 +71,7 @@ public static class LeaderCalls
                     throw;
                 }
 
-                throw new TimeoutException("The request has waited for the cluster as long as request_timeout allows.", exception);
+                throw RequestDeadline.Expired(exception);
             }
             catch (Exception exception) when (mayRepeat(exception))
             {

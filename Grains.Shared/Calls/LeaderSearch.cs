@@ -50,5 +50,5 @@ internal sealed class LeaderSearch(TimeProvider time)
 
     /// <summary>Waits before the next try, each time longer.</summary>
     public Task PauseAsync(CancellationToken givenUp = default) =>
-        Task.Delay((_backoff ??= new Backoff(Times.FirstPause, Times.LongestPause)).Next(), time, givenUp);
+        Task.Delay((_backoff ??= Times.CallPauses()).Next(), time, givenUp);
 }

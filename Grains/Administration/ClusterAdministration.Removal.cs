@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Microsoft.Extensions.Logging;
@@ -14,7 +15,7 @@ public sealed partial class ClusterAdministration
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the removal of a lost server waits for that of the one before it.</summary>
-    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(3);
+    private TimeSpan TurnTimeout => CallTimes.Of(host.Services.Time).StepTimeout * 1.5;
 
     public async Task<AdminResult> RemoveAsync(string node, bool dryRun)
     {

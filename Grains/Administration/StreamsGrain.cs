@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Microsoft.Extensions.Hosting;
@@ -25,10 +26,9 @@ public sealed partial class StreamsGrain(
     /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
-    public async Task<StreamChange> CreateAsync(StreamSettings stream)
+    public async Task<StreamChange> CreateAsync(StreamSettings stream, TimeSpan? timeLeft = null)
     {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
         var change = await FindAsync(stream.Name) is { } existing
             ? new StreamChange(StreamOutcome.Exists, existing)
             : await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
@@ -63,11 +63,15 @@ public sealed partial class StreamsGrain(
         return (needsTags ? await CheckTagsAsync(stream) : null) ?? new StreamChange(StreamOutcome.Done);
     }
 
-    public Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null) =>
-        ChangeAsync(stream, changed => host.UpdateStreamAsync(changed, loader));
-
-    public async Task<StreamChange> DeleteAsync(string name, ulong group = 0)
+    public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null, TimeSpan? timeLeft = null)
     {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
+        return await ChangeAsync(stream, changed => host.UpdateStreamAsync(changed, loader));
+    }
+
+    public async Task<StreamChange> DeleteAsync(string name, ulong group = 0, TimeSpan? timeLeft = null)
+    {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
         if (await FindAsync(name) is not { } stream)
         {
             return new StreamChange(StreamOutcome.NotFound);
@@ -78,6 +82,12 @@ public sealed partial class StreamsGrain(
         if (group != 0 && placement?.Group.Value != group)
         {
             return new StreamChange(StreamOutcome.NotFound);
+        }
+
+        // The deletion begins at the stream's leader, so the check of the metadata's commands would come too late.
+        if (RequestDeadline.Passed.IsCancellationRequested)
+        {
+            throw RequestDeadline.Expired();
         }
 
         if (placement is not null)
@@ -307,7 +317,7 @@ public sealed partial class StreamsGrain(
                 return new StreamChange(result.StreamOutcome, Find(result.Stream));
             }
 
-            await host.Registry.WaitForAsync(new ChannelName(StreamChannels.ChannelOf(stream)), result.Group, Timeout);
+            await host.Registry.WaitForAsync(new ChannelName(StreamChannels.ChannelOf(stream)), result.Group, CallTimes.Of(time).RetryTime);
             await host.Metadata.PassBarrierAsync();
             return new StreamChange(StreamOutcome.Done, Find(stream.Name));
         }

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 
 namespace Bayou.Grains.Backups;
 
@@ -28,9 +29,6 @@ internal sealed class BackupMoment(
 
     private static readonly TimeSpan AbsenceCheckInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Longer than a failover takes.</summary>
-    private static readonly TimeSpan PinTimeout = TimeSpan.FromSeconds(6);
-
     private readonly string _id = host.Services.Random.GetHexString(32, lowercase: true);
 
     /// <summary>The result for each group that was to be pinned.</summary>
@@ -38,6 +36,9 @@ internal sealed class BackupMoment(
 
     /// <summary>The start of the wait for channels whose servers are down. All share one wait, since thousands may be down with one server.</summary>
     private readonly Lazy<long> _absentSince = new(time.GetTimestamp);
+
+    /// <summary>Longer than a failover takes.</summary>
+    private TimeSpan PinTimeout => CallTimes.Of(time).RetryTime * 1.2;
 
     /// <summary>Returns the channels with their pins. The caller releases them, by the id of the backup.</summary>
     public async Task<Generation> FixAsync()

@@ -4,6 +4,7 @@ using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Grains.Backups;
 
@@ -13,9 +14,6 @@ namespace Bayou.Grains.Backups;
 /// </summary>
 internal sealed class PinHolders(ReplicaHost host, IGrainFactory grains, SiloDirectory silos, StreamingOptions options, TimeProvider time)
 {
-    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(8);
-
     /// <summary>The names of the silos that are up.</summary>
     public string[] Present =>
         [.. host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).Append(Own).Distinct().Where(IsUp).Order(StringComparer.Ordinal)];
@@ -26,6 +24,10 @@ internal sealed class PinHolders(ReplicaHost host, IGrainFactory grains, SiloDir
         .Select(static silo => silo.Value.Name).Min(StringComparer.Ordinal);
 
     private string Own => host.Services.Peers.Current.OwnName;
+
+    private TimeSpan ShortTimeout => CallTimes.Of(time).StepTimeout / 2;
+
+    private TimeSpan ReadTimeout => CallTimes.Of(time).Timeout * 0.8;
 
     public Task<bool> KeepAsync(string silo, string backup) =>
         AskAsync(silo, ShortTimeout, () => Task.FromResult(host.Pins.Keep(backup)), grain => grain.KeepAsync(backup));

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Storage;
 using Google.Protobuf;
@@ -13,15 +14,15 @@ internal sealed class ChannelCompaction(ChannelReplica channel, IChannelLog log,
     /// <summary>How soon to look again whether there is more to do.</summary>
     private static readonly TimeSpan CompactionPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A proposed compaction that is not applied within this time counts as lost.</summary>
-    private static readonly long CompactionTimeout = TimeSpan.FromSeconds(10).Ticks;
-
     /// <summary>Time until which a proposed compaction blocks the next one; 0 if none is under way.</summary>
     private long _compactionNext;
 
     /// <summary>As the leader: how soon to continue compacting or removing; null if there is nothing to do.</summary>
     public TimeSpan? UntilDue =>
         _compactionNext != 0 || log.HasOrders || !channel.Machine.Erasing.IsEmpty || channel.Removals.MustRemove ? CompactionPause : null;
+
+    /// <summary>A proposed compaction that is not applied within this time counts as lost.</summary>
+    private long CompactionTimeout => CallTimes.Of(services.Time).Timeout.Ticks;
 
     /// <summary>A new leader does not wait for a compaction that was proposed in an earlier term.</summary>
     public void OnLeading() => _compactionNext = 0;

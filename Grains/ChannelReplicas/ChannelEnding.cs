@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Google.Protobuf;
 
@@ -11,9 +12,6 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class ChannelEnding(ChannelReplica channel, ReplicaServices services)
 {
-    /// <summary>Pause between two reports to the metadata that the channel has ended.</summary>
-    public static readonly TimeSpan ReportPause = TimeSpan.FromSeconds(1);
-
     private readonly InactivityClock _inactivity = new(services.Now);
     private long _nextReport;
 
@@ -27,6 +25,9 @@ internal sealed class ChannelEnding(ChannelReplica channel, ReplicaServices serv
     public Action<GroupId> Ended { get; set; } = static _ => { };
 
     public TimeSpan? UntilUnused => _inactivity.UntilDue(channel.Machine, channel.Limits.MaxInactivity, services.Now);
+
+    /// <summary>Pause between two reports to the metadata that the channel has ended.</summary>
+    private TimeSpan ReportPause => CallTimes.Of(services.Time).JobPause;
 
     /// <summary>Restarts the inactivity period, as when a client has asked for messages or acknowledged some. Any thread.</summary>
     public void NoteUse() => _inactivity.Restart(services.Now);

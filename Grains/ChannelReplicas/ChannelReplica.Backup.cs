@@ -13,8 +13,6 @@ public sealed partial class ChannelReplica
 
     private const int MaxGoneIdBytes = 512 << 10;
 
-    private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>The time from which publishers may repeat ids; null if the channel compares none.</summary>
     private long? WindowStart => _stream is { DuplicateWindow.Ticks: > 0 and var ticks } ? NowNanoseconds - (ticks * TimeSpan.NanosecondsPerTick) : null;
 

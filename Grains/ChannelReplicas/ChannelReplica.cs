@@ -8,6 +8,7 @@ using Bayou.Grains.Shared.Limits;
 using Bayou.Grains.Streams;
 using Bayou.Raft;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -139,6 +140,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     internal bool KnowsSettings => _services.SettingsKnown.Task.IsCompleted;
 
     internal long NowNanoseconds => UnixTime.ToNanoseconds(_services.Time.GetUtcNow());
+
+    /// <summary>How long a read waits for the newest message to be committed: it may still be on its way to the other replicas.</summary>
+    internal TimeSpan CommitTimeout => CallTimes.Of(_services.Time).StepTimeout;
 
     /// <summary>Forwards publishes to the channel's leader; null where there are no other silos.</summary>
     internal PublishForwarder? Forwarder { get; init; }
@@ -349,7 +353,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     }
 
     TimeSpan? IReplicatedStateMachine.UntilDue() =>
-        _machine.IsEnded || Hold.IsResting ? ChannelEnding.ReportPause
+        _machine.IsEnded || Hold.IsResting ? CallTimes.Of(_services.Time).JobPause
         : Sooner(
             Sooner(Compaction.UntilDue, _tail!.UntilForgotten(NowNanoseconds)),
             Sooner(Sooner(_tail.UntilExpiry(NowNanoseconds), Timers.UntilDue), Ending.UntilUnused));

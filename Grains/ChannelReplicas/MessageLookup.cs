@@ -9,16 +9,13 @@ namespace Bayou.Grains.ChannelReplicas;
 /// <summary>Finds single messages in a channel's current state. Runs on a silo that has confirmed that it leads.</summary>
 internal static class MessageLookup
 {
-    /// <summary>How long to wait for the newest message to be committed: it may still be on its way to the other replicas.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     /// <summary>Finds the message that a query asks for; <see cref="StoredMessage.None"/> if there is none.</summary>
     /// <exception cref="ReplicaUnavailableException">This replica cannot answer now, for example because the message is not committed yet.</exception>
     public static async Task<StoredMessage> FindAsync(ChannelReplica channel, MessageQuery query)
     {
         while (await SequenceOfAsync(channel, query) is > 0 and var sequence)
         {
-            if (!await channel.ReachesAsync(sequence, Timeout))
+            if (!await channel.ReachesAsync(sequence, channel.CommitTimeout))
             {
                 throw new ReplicaUnavailableException("The message is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
             }

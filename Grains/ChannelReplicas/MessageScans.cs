@@ -20,8 +20,6 @@ internal static class MessageScans
     /// <summary>The largest page of newest messages, well below what one call between servers carries.</summary>
     private const int MaxNewestBytes = 32 << 20;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     /// <exception cref="ReplicaUnavailableException">This replica cannot answer now.</exception>
     public static Task<ScanPage> ReadAsync(ChannelReplica channel, MessageScan scan)
     {
@@ -105,7 +103,7 @@ internal static class MessageScans
 
     private static async Task ReachAsync(ChannelReplica channel, ulong sequence)
     {
-        if (!await channel.ReachesAsync(sequence, Timeout))
+        if (!await channel.ReachesAsync(sequence, channel.CommitTimeout))
         {
             throw NotReadable();
         }

@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Storage;
 using Google.Protobuf;
@@ -14,9 +15,6 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
-    /// <summary>How soon to retry a failed read of the stream.</summary>
-    private static readonly TimeSpan ReadPause = TimeSpan.FromSeconds(1);
-
     /// <summary>State of the stream when this silo ceased to lead it, or the group went to sleep; for as long as nothing was applied since.</summary>
     private StreamTail? _known;
 
@@ -69,12 +67,13 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
             await services.SettingsKnown.Task;
             await channel.Encryption.Settled;
             var hasIds = false;
+            var pauses = CallTimes.Of(services.Time).JobPauses();
             while (channel.Tail == tail)
             {
                 try
                 {
                     // A channel that becomes a stream may have messages under way.
-                    if (last > channel.LastSequence && !await channel.ReachesAsync(last, ReadPause))
+                    if (last > channel.LastSequence && !await channel.ReachesAsync(last, channel.CommitTimeout / 2))
                     {
                         continue;
                     }
@@ -95,7 +94,7 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
                 catch (UnreadableException)
                 {
                     // A damaged log is being repaired, and an unreachable store comes back, so try again.
-                    await Task.Delay(ReadPause, services.Time);
+                    await Task.Delay(pauses.Next(), services.Time);
                 }
                 catch (Exception exception) when (ChannelReplica.IsFault(exception))
                 {

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Storage.Subjects;
 using Microsoft.Extensions.Logging;
@@ -37,8 +38,6 @@ internal sealed partial class ChannelConsumers(
     private static readonly TimeSpan InterestTimeout = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
-
-    private static readonly TimeSpan ResumePause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
@@ -321,6 +320,7 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Starts a consumer's delivery, and retries for as long as this silo leads, since nothing else would start it.</summary>
     private async Task ResumeAsync(string name)
     {
+        var pauses = CallTimes.Of(services.Time).CallPauses();
         while (!_isOver)
         {
             try
@@ -331,7 +331,7 @@ internal sealed partial class ChannelConsumers(
             catch (Exception exception) when (!ChannelReplica.IsFault(exception))
             {
                 // The other replicas or the store are out of reach for now, or a damaged segment is being repaired.
-                await Task.Delay(ResumePause, services.Time);
+                await Task.Delay(pauses.Next(), services.Time);
             }
             catch (Exception exception)
             {

@@ -11,9 +11,6 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
-    private static readonly TimeSpan FirstLetterPause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan LongestLetterPause = TimeSpan.FromSeconds(5);
-
     /// <summary>The reasons that clients gave for terminated messages. They are in no log.</summary>
     private Dictionary<ulong, string>? _reasons;
 
@@ -150,13 +147,16 @@ internal sealed partial class ConsumerDelivery
         }
     }
 
+    /// <summary>Begins short, for a change of leader, and ends long, since a full stream may refuse letters for hours.</summary>
+    private Backoff LetterPauses() => new(CallTimes.Of(Time).JobPause / 20, CallTimes.Of(Time).JobPause * 5);
+
     /// <summary>Stores the letters that are due. If some are refused, the next try comes after a growing pause. Deliveries continue meanwhile.</summary>
     private async Task StoreAllAsync()
     {
         (_isStoring, _hasNewLetters) = (true, false);
         try
         {
-            var backoff = new Backoff(FirstLetterPause, LongestLetterPause);
+            var backoff = LetterPauses();
             while (!IsStopped && Unstored.Any())
             {
                 _newLetter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

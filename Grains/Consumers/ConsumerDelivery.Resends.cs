@@ -2,7 +2,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Headers;
-using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Storage;
 
@@ -216,7 +215,7 @@ internal sealed partial class ConsumerDelivery
     private async Task DeleteLettersAsync(Queue<ResentLetter> finished)
     {
         _isDeleting = true;
-        var backoff = new Backoff(FirstLetterPause, LongestLetterPause);
+        var backoff = LetterPauses();
         while (!IsStopped && finished.TryPeek(out var letter))
         {
             if (!await TryDeleteAsync(letter))

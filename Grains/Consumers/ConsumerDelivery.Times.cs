@@ -2,6 +2,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Consumers;
@@ -13,12 +14,6 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
-    /// <summary>How often to try again while a server is away, or too old for the level.</summary>
-    private static readonly long LevelPause = TimeSpan.FromSeconds(10).Ticks;
-
-    /// <summary>The longest time for which the answer to a delayed nak waits for the level.</summary>
-    private static readonly TimeSpan LevelPatience = TimeSpan.FromSeconds(2);
-
     private Task _savingWaits = Task.CompletedTask;
     private bool _hasUnsavedWaits;
     private long _raisesLevelAt;
@@ -32,6 +27,12 @@ internal sealed partial class ConsumerDelivery
     private long SavesWaitsAt => _hasUnsavedWaits && _savingWaits.IsCompleted ? _raisesLevelAt : Never;
 
     private long UnixMilliseconds => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>How often to try again while a server is away, or too old for the level.</summary>
+    private long LevelPause => CallTimes.Of(Time).JobPause.Ticks * 10;
+
+    /// <summary>The longest time for which the answer to a delayed nak waits for the level.</summary>
+    private TimeSpan LevelPatience => CallTimes.Of(Time).StepTimeout;
 
     private void ResumeTimes(SubscriptionSnapshot state)
     {

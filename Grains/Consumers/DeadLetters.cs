@@ -23,14 +23,11 @@ internal sealed partial class DeadLetters(
     /// <summary>Length at which the description of the origin is cut: names of durables and queue groups may be of any length.</summary>
     private const int MaxOriginLength = 4096;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
-
     /// <summary>Shortest time between two log lines about given-up messages.</summary>
     private static readonly TimeSpan ReportPause = TimeSpan.FromMinutes(1);
 
     private readonly string _name = NameOf(subscription);
-    private readonly Backoff _backoff = new(FirstPause, LongestPause);
+    private readonly Backoff _backoff = new(CallTimes.Of(services.Time).JobPause / 10, CallTimes.Of(services.Time).JobPause * 10);
     private Copies? _copies;
     private ulong _producerId;
     private ulong _lastNumber;

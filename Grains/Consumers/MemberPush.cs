@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records.Retries;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
 
@@ -27,7 +28,7 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     private long _now;
     private ulong _lastSent;
     private long _staysUntil;
-    private long _stay = FirstStay.Ticks;
+    private int _failedRelayCount;
 
     public PlannedMember Member { get; } = member;
 
@@ -78,14 +79,13 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     }
 
     /// <summary>Resets the backoff after the home silo has sent a whole order.</summary>
-    public void OnRelayed() => _stay = FirstStay.Ticks;
+    public void OnRelayed() => _failedRelayCount = 0;
 
     /// <summary>Sends from this silo again after a relay failed, at least until the backoff ends.</summary>
     public void ComeBack(long now)
     {
         Home = SiloNumber.None;
-        _staysUntil = now + _stay;
-        _stay = Math.Min(2 * _stay, LongestStay.Ticks);
+        _staysUntil = now + Backoff.After(_failedRelayCount++, FirstStay, LongestStay).Ticks;
     }
 
     public void Dispose() => _sender.Dispose();

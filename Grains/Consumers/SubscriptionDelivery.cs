@@ -3,6 +3,7 @@ using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -17,9 +18,6 @@ internal sealed class SubscriptionDelivery : DeliveryPump
 {
     /// <summary>Within this time a gateway confirms that a new member's client was told of its subscription, unless the gateway is lost.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
-
-    /// <summary>How soon to look again at a message whose key cannot be read.</summary>
-    private static readonly TimeSpan RepairPause = TimeSpan.FromSeconds(1);
 
     private readonly SubscriptionId _id;
     private readonly DeliveryWays _ways;
@@ -90,6 +88,9 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     }
 
     protected override long NextDue => Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never), _readsAgainAt);
+
+    /// <summary>How soon to look again at a message whose key cannot be read.</summary>
+    private TimeSpan RepairPause => CallTimes.Of(Time).JobPause;
 
     /// <summary>Applies a change of members; <c>state</c> is null when the subscription is gone.</summary>
     public Task RefreshAsync(SubscriptionSnapshot? state) => Executor.RunAsync(() =>

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records.Retries;
 
 namespace Bayou.Grains.Consumers;
 
@@ -21,8 +22,8 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 public sealed class SubscriptionPlan : IDeliveryProgress
 {
-    private static readonly long FirstParkTicks = TimeSpan.FromMilliseconds(50).Ticks;
-    private static readonly long LongestParkTicks = TimeSpan.FromSeconds(2).Ticks;
+    private static readonly TimeSpan FirstPark = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan LongestPark = TimeSpan.FromSeconds(2);
 
     private readonly bool _isQueueGroup;
     private readonly ChannelPolicy _policy;
@@ -325,7 +326,7 @@ public sealed class SubscriptionPlan : IDeliveryProgress
     {
         Return(member, sequences, mayHaveArrived);
         var goneAt = member.GoneAt ??= now + member.State.AckWait.Ticks;
-        var lookAgainAt = now + Math.Min(LongestParkTicks, FirstParkTicks << Math.Min(member.ParkCount++, 8));
+        var lookAgainAt = now + Backoff.After(member.ParkCount++, FirstPark, LongestPark).Ticks;
         member.ParkedUntil = goneAt > now ? Math.Min(lookAgainAt, goneAt) : lookAgainAt;
         _roster.Revise(member);
     }

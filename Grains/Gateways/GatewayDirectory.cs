@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Gateways;
@@ -17,13 +18,13 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Pause between two attempts to notify a gateway.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
-
     private volatile IGatewayObserver? _remote;
 
     /// <summary>The gateway in this process; null if there is none.</summary>
     public ILocalGateway? Local => local;
+
+    /// <summary>Pause between two attempts to notify a gateway.</summary>
+    private TimeSpan Pause => CallTimes.Of(time).JobPause / 4;
 
     /// <summary>A gateway that reaches every client: the one in this process, if there is one. Null if there is none at all.</summary>
     public ValueTask<IGatewayObserver?> FindAsync() =>

@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.MirrorsAndSources;
 using Bayou.Grains.Streams;
+using Bayou.Records.Retries;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Leaders;
@@ -20,7 +21,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     private const ulong MaxSkipped = 1UL << 36;
 
     /// <summary>How long a copy request waits for a new message, and a purge for its gap to be committed.</summary>
-    private static readonly TimeSpan StreamTimeout = TimeSpan.FromSeconds(2);
+    private TimeSpan StreamTimeout => CallTimes.Of(time).StepTimeout;
 
     public Task<StreamStats?> InspectAsync(StreamQuestion question) => ReadStreamAsync(async (channel, hasStopped) =>
     {
@@ -70,7 +71,7 @@ public sealed partial class ChannelGrain : IStreamGrain
             : excerpt;
     });
 
-    public Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0) => AskGroupAsync(group, async channel =>
+    public Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0, TimeSpan? timeLeft = null) => ChangeStreamAsync(timeLeft, group, async channel =>
     {
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
@@ -81,8 +82,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (ulong?)count;
     });
 
-    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) =>
-        AskStreamAsync(async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
+    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null) =>
+        ChangeStreamAsync(timeLeft, group: 0, async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
 
     public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
@@ -143,12 +144,22 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<MirroredDurable[]?> InspectDurablesAsync() => ReadStreamAsync(async (channel, _) => (MirroredDurable[]?)await channel.QueryAsync(
         static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
 
-    public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0) => AskGroupAsync(group, async channel =>
-        consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Of(consumer)) is not { } obstacle
-            ? await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel)
-            : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
+    public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent, ulong group = 0, TimeSpan? timeLeft = null)
+    {
+        var arrived = time.GetTimestamp();
+        return AskGroupAsync(group, async channel =>
+        {
+            if (!consumer.IsVolatile && await host.RequireLevelAsync(FormatLevels.Of(consumer)) is { } obstacle)
+            {
+                return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle);
+            }
 
-    public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(async channel =>
+            RequireTime(arrived, timeLeft);
+            return await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel);
+        });
+    }
+
+    public Task<bool?> DeleteConsumerAsync(string name, TimeSpan? timeLeft = null) => ChangeStreamAsync(timeLeft, group: 0, async channel =>
     {
         var isDeleted = await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name);
 
@@ -157,8 +168,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (bool?)isDeleted;
     });
 
-    public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
-        AskStreamAsync(async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
+    public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null) => ChangeStreamAsync(
+        timeLeft, group: 0, async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
 
     public Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped, bool deletesLetter = false) =>
         AskStreamAsync(async channel =>
@@ -168,7 +179,15 @@ public sealed partial class ChannelGrain : IStreamGrain
             return (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.SettleLetterAsync(consumer, letter, isDropped, deletesLater);
         });
 
-    public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
+    public Task<bool?> UnpinAsync(string consumer, TimeSpan? timeLeft = null)
+    {
+        var arrived = time.GetTimestamp();
+        return AskConsumerAsync(consumer, delivery =>
+        {
+            RequireTime(arrived, timeLeft);
+            return delivery.UnpinAsync();
+        });
+    }
 
     public Task<ConsumerStats[]?> InspectConsumersAsync(string? name, bool withProgress = false) => ReadStreamAsync(async (channel, hasStopped) =>
     {
@@ -234,6 +253,17 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         return await read(channel, await channel.RequireNewestAsync());
     });
+
+    /// <summary>Makes a change, unless its caller has given up while this server made sure that it leads.</summary>
+    private Task<T?> ChangeStreamAsync<T>(TimeSpan? timeLeft, ulong group, Func<ChannelReplica, Task<T?>> change)
+    {
+        var arrived = time.GetTimestamp();
+        return AskGroupAsync(group, channel =>
+        {
+            RequireTime(arrived, timeLeft);
+            return change(channel);
+        });
+    }
 
     /// <summary>Runs a request that is meant for one group only, or with 0 for any; null if the channel has another.</summary>
     private Task<T?> AskGroupAsync<T>(ulong group, Func<ChannelReplica, Task<T?>> ask) =>

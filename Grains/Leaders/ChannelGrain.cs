@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Orleans.Runtime.Placement;
 
@@ -59,8 +60,9 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         return result;
     }
 
-    public Task<SubscribeResult> SubscribeAsync(SubscribeRequest request) => LeadAsync(async () =>
+    public Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null) => LeadAsync(async () =>
     {
+        var arrived = time.GetTimestamp();
         var opened = await OpenAsync();
         if (opened.Error is { } error)
         {
@@ -69,6 +71,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
 
         _channel = opened.Channel!;
         await _channel.RequireLeadingAsync();
+        RequireTime(arrived, timeLeft);
         return await Subscriptions.SubscribeAsync(request);
     });
 
@@ -142,6 +145,18 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         {
             Follow(exception.Leader ?? host.FindChannel(Name)?.LeaderName);
             throw new LeaderMovedException($"Another server leads {Name.Described}, or none does now.", exception);
+        }
+    }
+
+    /// <summary>
+    /// Fails a call whose caller has stopped waiting. This grain begins no <see cref="RequestDeadline"/>, because the deliveries that a call starts would
+    /// inherit it, and carry it through each of their awaits.
+    /// </summary>
+    private void RequireTime(long arrived, TimeSpan? timeLeft)
+    {
+        if (time.GetElapsedTime(arrived) >= timeLeft)
+        {
+            throw RequestDeadline.Expired();
         }
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Membership;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -29,10 +30,10 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
     private const int MaxAttempts = 20;
 
     /// <summary>How long to wait for another silo's turn. Joining takes a fraction of this, so a silo that takes longer is in trouble.</summary>
-    private static readonly TimeSpan TurnLimit = TimeSpan.FromSeconds(3);
+    private TimeSpan TurnLimit => CallTimes.Of(time).StepTimeout * 1.5;
 
     /// <summary>Polling interval for the turn, since the silo whose turn it is may vanish without notice.</summary>
-    private static readonly TimeSpan TurnPause = TimeSpan.FromMilliseconds(50);
+    private TimeSpan TurnPause => CallTimes.Of(time).LongestPause / 2;
 
     /// <summary>Holds up Orleans' start until this silo belongs to a cluster and it is its turn to join.</summary>
     public async Task InitializeMembershipTable(bool tryInitTableVersion)

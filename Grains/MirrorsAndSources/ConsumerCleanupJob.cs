@@ -22,7 +22,7 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
     /// <summary>A successor that does not exist after this time, although its origin answers, is being refused.</summary>
     private static readonly TimeSpan SuccessorTime = TimeSpan.FromSeconds(10);
 
-    private readonly Backoff _pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
+    private readonly Backoff _pauses = new(CallTimes.Of(services.Time).JobPause, CallTimes.Of(services.Time).JobPause * 30);
 
     /// <summary>Since when each consumer has waited for its successors.</summary>
     private Dictionary<OriginConsumer, long> _waiting = [];
@@ -39,7 +39,10 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
         OriginConsumer[] added = [.. named.Used.Where(one => !known.GetValueOrDefault(one)).Union(named.Former.Where(one => !known.ContainsKey(one)))];
         await MarkAsync(named.Owner, added, mayExist: true);
         var stale = known.Where(static one => one.Value).Select(static one => one.Key).Union(added).Except(named.Used).Except(named.Idle).ToList();
-        var outcomes = stale.Zip(await Task.WhenAll(stale.Select(one => TryRemoveAsync(one, named, end)))).ToLookup(one => one.Second, one => one.First);
+        var successors = named.Used.GroupBy(static one => (one.Api, one.Origin), static one => one.Name)
+            .ToDictionary(static names => names.Key, static names => names.ToArray());
+        var results = await Task.WhenAll(stale.Select(one => TryRemoveAsync(one, successors.GetValueOrDefault((one.Api, one.Origin), []), end)));
+        var outcomes = stale.Zip(results).ToLookup(static one => one.Second, static one => one.First);
         await MarkAsync(named.Owner, [.. outcomes[true]], mayExist: false);
         _waiting = outcomes[false].ToDictionary(static one => one, one => _waiting.GetValueOrDefault(one, services.Time.GetTimestamp()));
         return outcomes[true].Count() == stale.Count;
@@ -50,9 +53,8 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
     public override void LogStanding(string reason) => LogTrouble(services.Logger, stream.Name, reason);
 
     /// <summary>False while the consumer waits for its successors, and null if its origin cannot be asked.</summary>
-    private async Task<bool?> TryRemoveAsync(OriginConsumer consumer, OriginConsumers named, CancellationToken end)
+    private async Task<bool?> TryRemoveAsync(OriginConsumer consumer, string[] successors, CancellationToken end)
     {
-        string[] successors = [.. named.Used.Where(one => one.Api == consumer.Api && one.Origin == consumer.Origin).Select(static one => one.Name)];
         var isOverdue = _waiting.TryGetValue(consumer, out var since) && services.Time.GetElapsedTime(since) >= SuccessorTime;
         try
         {

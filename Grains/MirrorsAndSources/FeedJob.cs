@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Jobs;
 using Bayou.Grains.Replicas;
 using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.MirrorsAndSources;
@@ -15,9 +16,6 @@ internal sealed record FeedServices(
 internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings stream, StreamSource origin, int place, bool isElsewhere, FeedServices services)
     : ChannelJob(channel, new(stream.Mirror is null ? JobKind.Source : JobKind.Mirror, stream.Name, place), (stream.Version, isElsewhere), origin.Name)
 {
-    /// <summary>The pause after a failure with an external origin. It is short because this server is not told when that origin is back.</summary>
-    private static readonly TimeSpan ExternalPause = TimeSpan.FromMilliseconds(250);
-
     private (UpstreamReader Reader, UpstreamFeed Feed)? _open;
 
     /// <summary>The figures of all origins of the stream, of which this job writes its own.</summary>
@@ -27,6 +25,9 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
     private ulong? _originVersion;
 
     private bool IsExternal => origin.External is not null || isElsewhere;
+
+    /// <summary>The pause after a failure with an external origin. It is short because this server is not told when that origin is back.</summary>
+    private TimeSpan ExternalPause => CallTimes.Of(services.Time).JobPause / 4;
 
     /// <summary>The origins of a stream, in the order of its info.</summary>
     public static StreamSource[] OriginsOf(StreamSettings stream) => stream.Mirror is { } mirror ? [mirror] : stream.Sources;

@@ -12,8 +12,6 @@ namespace Bayou.Grains.MirrorsAndSources;
 internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time, bool deduplicates)
     : UpstreamFeed(channel, stream, reader, time)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
     private readonly SubjectTransform? _transform = SubjectTransform.Of(stream.Transform);
 
     protected override string Key { get; } = reader.Origin.Key;
@@ -23,7 +21,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         var (after, own) = await Channel.QueryStreamAsync(tail => tail.Sources.Find(Reader.Origin));
 
         // The time at which the last message was copied stands in for its time in the origin, which is not stored.
-        return await Channel.ReachesAsync(own, Timeout)
+        return await Channel.ReachesAsync(own, Channel.CommitTimeout * 2.5)
             ? (after, own > 0 && marks.Origin != default ? MessageLookup.Read(Channel, own)?.Timestamp ?? 0 : 0)
             : throw new ReplicaUnavailableException("The last message of the other stream is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
     }

@@ -5,6 +5,7 @@ using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;
+using Bayou.Records.Retries;
 
 namespace Bayou.Grains.MirrorsAndSources;
 
@@ -15,9 +16,6 @@ namespace Bayou.Grains.MirrorsAndSources;
 /// </summary>
 internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
 {
-    /// <summary>How soon to try again where the stream has no room.</summary>
-    private static readonly TimeSpan FullPause = TimeSpan.FromSeconds(1);
-
     private CopyMarks _marks;
 
     /// <summary>No message that was copied is newer than this; 0 if that is not known.</summary>
@@ -34,6 +32,9 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
 
     /// <summary>The key under which the log has the position and the marks.</summary>
     protected abstract string Key { get; }
+
+    /// <summary>How soon to try again where the stream has no room.</summary>
+    private TimeSpan FullPause => CallTimes.Of(time).JobPause;
 
     /// <summary>Copies until it is ended or outdated, or until the origin is found to be replaced. Then it has to be run again.</summary>
     public async Task RunAsync(CancellationToken end)

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Monitoring;
@@ -7,11 +8,11 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Calls several silos with a time limit. Silos that do not answer are noted, and the other answers are still returned.</summary>
 public sealed partial class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time, ILogger<SiloCalls> logger)
 {
-    /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     /// <summary>This silo's name among its peers.</summary>
     public string Own => host.Services.Peers.Current.OwnName;
+
+    /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>
+    private TimeSpan Timeout => CallTimes.Of(time).StepTimeout;
 
     /// <summary>Has the silos that are up record their tags in the metadata, and waits until this one knows them. Needs the level of placements.</summary>
     public async Task GatherTagsAsync()

@@ -5,6 +5,7 @@ using Bayou.Grains.Jobs;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
 using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.RegionMoves;
@@ -19,8 +20,6 @@ internal sealed record MoveServices(ReplicaHost Host, IGrainFactory Grains, IOth
 internal sealed partial class MoveJob(ChannelReplica channel, StreamSettings stream, MoveServices services)
     : ChannelJob(channel, new(JobKind.Move, stream.Name), stream.Version, stream.Move!.Cluster)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-
     /// <summary>The limit of the first hold, which is less than clients wait for an answer. Each further one has twice the limit.</summary>
     private static readonly TimeSpan FirstHold = TimeSpan.FromSeconds(3);
 
@@ -61,7 +60,7 @@ internal sealed partial class MoveJob(ChannelReplica channel, StreamSettings str
     {
         var pause = _arrival switch
         {
-            { HasAll: true } => Doubled(FirstPause, _failedHolds++),
+            { HasAll: true } => Doubled(CallTimes.Of(time).JobPause, _failedHolds++),
             { HasAskedToHold: true } => 3 * Doubled(FirstHold, _failedHolds++),
             _ => usual,
         };
@@ -83,7 +82,7 @@ internal sealed partial class MoveJob(ChannelReplica channel, StreamSettings str
 
     public override void LogStanding(string reason) => LogTrouble(services.Logger, stream.Name, IsArriving ? "from" : "to", Move.Cluster, reason);
 
-    private static TimeSpan Doubled(TimeSpan first, int count) => count > 16 || first * (1 << count) > LongestHold ? LongestHold : first * (1 << count);
+    private static TimeSpan Doubled(TimeSpan first, int count) => Backoff.After(count, first, LongestHold);
 
     private async Task<bool> ArriveAsync(JobStatus status, CancellationToken end)
     {

@@ -9,6 +9,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Balance;
 using Bayou.Replication.Peers;
@@ -30,9 +31,6 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// last batch had been acknowledged.
     /// </summary>
     private static readonly TimeSpan SealDelay = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>How long a request that needs the metadata goes on looking for a leader.</summary>
-    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
     private static readonly Task<PublishResult?> Existing = Task.FromResult<PublishResult?>(null);
 
@@ -98,7 +96,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             };
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         Pins = new BackupPins(_services, _workers, _channels);
-        _router = new CommandRouter(_services, ReplicaOf, WorkerOf, TimeLimit);
+        _router = new CommandRouter(_services, ReplicaOf, WorkerOf);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);
         _monitor = new SiloMonitor(_services, _workers, _balance, OnLate);
         _frames = new FrameDispatcher(peers, _starts, liveness, WorkerOf, new ChunkServer(environment.Scheduler), this, () => _services.Now);
@@ -139,6 +137,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     /// <summary>The channels that this silo has a replica of.</summary>
     public IReadOnlyCollection<ChannelReplica> Channels => _channels.All;
+
+    /// <summary>How long a request waits for a new channel to be known here.</summary>
+    private TimeSpan TimeLimit => CallTimes.Of(_services.Time).RetryTime;
 
     public ChannelReplica? FindChannel(GroupId group) => _channels.Find(group);
 
@@ -305,6 +306,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     private async Task ApplyAllAsync(Replica replica, CancellationToken cancellation)
     {
+        var pauses = CallTimes.Of(_services.Time).CallPauses();
+
         // Stop if the channel has ended meanwhile, or if its last entries have added other voters.
         while (!replica.IsRetired && replica.Membership.Voters.Count == 1)
         {
@@ -318,7 +321,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                     || exception.Reason is ReplicaUnavailability.Unknown or ReplicaUnavailability.NoQuorum or ReplicaUnavailability.NotLeader)
             {
                 // The replica is its own majority. If it does not lead yet, many other groups are electing themselves at the same time.
-                await Task.Delay(_services.Options.Tick, _services.Time, cancellation);
+                await Task.Delay(pauses.Next(), _services.Time, cancellation);
             }
         }
     }

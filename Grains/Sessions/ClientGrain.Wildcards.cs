@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Leaders;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 
@@ -17,9 +18,6 @@ public sealed partial class ClientGrain
 {
     /// <summary>Limits wildcard subscriptions per session, since the whole session is written with each change.</summary>
     private const int MaxWildcards = 100;
-
-    /// <summary>Pause before retrying channels that could not be joined.</summary>
-    private static readonly TimeSpan JoinPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Members, by ack secret, whose client does not know yet that it is subscribed. They start by themselves after ten seconds.</summary>
     private readonly Dictionary<ulong, List<SubscribeResult>> _untold = [];
@@ -266,7 +264,7 @@ public sealed partial class ClientGrain
     private async Task FollowChannelsAsync()
     {
         var stopping = _deactivated.Token;
-        var known = default(GroupId);
+        var (known, pauses) = (default(GroupId), CallTimes.Of(time).JobPauses());
         while (!stopping.IsCancellationRequested && (State.Wildcards.Count > 0 || _abandoned.Count > 0))
         {
             try
@@ -282,6 +280,7 @@ public sealed partial class ClientGrain
                 }
 
                 await JoinArrivalsAsync();
+                pauses.Reset();
             }
             catch (Exception) when (stopping.IsCancellationRequested)
             {
@@ -297,7 +296,7 @@ public sealed partial class ClientGrain
             {
                 LogNotJoined(exception, Id);
                 known = default;
-                await Task.Delay(JoinPause, time, CancellationToken.None);
+                await Task.Delay(pauses.Next(), time, CancellationToken.None);
             }
         }
 

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Records.Encryption;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting;
@@ -14,7 +15,7 @@ internal sealed partial class EncryptionGuard(
     ServerOptions options, TaskCompletionSource settled, IGrainFactory grains, PeerKeys peers, TimeProvider time, ILogger<EncryptionGuard> logger,
     PayloadCipher? cipher = null) : IDisposable
 {
-    private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1), time);
+    private readonly PeriodicTimer _timer = new(CallTimes.Of(time).JobPause, time);
 
     private IEncryptionGrain Keys => grains.GetGrain<IEncryptionGrain>(0);
 
@@ -40,7 +41,7 @@ internal sealed partial class EncryptionGuard(
         {
             cipher.Wait(isPlain: ring.Fingerprint.Length == 0);
             LogWaiting(ring.Fingerprint.Length == 0 ? "in plain" : "under the previous key");
-            _ = WaitAsync(cipher);
+            _ = WatchLoop.RunAsync(() => TrySwitchAsync(cipher), LogNotAsked, time, CancellationToken.None);
         }
 
         cipher.Learn(ring.Former);
@@ -55,6 +56,7 @@ internal sealed partial class EncryptionGuard(
     private async Task<KeyRing> OfferAsync(PayloadCipher own, CancellationToken cancellation)
     {
         string? logged = null;
+        var pauses = CallTimes.Of(time).JobPauses();
         while (true)
         {
             var ring = await Keys.OfferAsync(MakeOffer(own));
@@ -68,7 +70,7 @@ internal sealed partial class EncryptionGuard(
                 LogObstacle(logged = obstacle);
             }
 
-            await Task.Delay(_timer.Period, time, cancellation);
+            await Task.Delay(pauses.Next(), time, cancellation);
         }
     }
 
@@ -79,24 +81,23 @@ internal sealed partial class EncryptionGuard(
         SeesOtherKey = peers.AnyDiffers,
     };
 
-    private async Task WaitAsync(PayloadCipher own)
+    /// <summary>Offers the key again at the next tick, and uses it if all servers have it by now. True if no further offer is needed.</summary>
+    private async Task<bool> TrySwitchAsync(PayloadCipher own)
     {
-        while (await _timer.WaitForNextTickAsync())
+        if (!await _timer.WaitForNextTickAsync())
         {
-            try
-            {
-                if ((await Keys.OfferAsync(MakeOffer(own))).Verdict == KeyVerdict.InForce)
-                {
-                    own.Switch();
-                    LogInForce();
-                    return;
-                }
-            }
-            catch (Exception exception)
-            {
-                LogNotAsked(exception);
-            }
+            // The server is stopping.
+            return true;
         }
+
+        if ((await Keys.OfferAsync(MakeOffer(own))).Verdict != KeyVerdict.InForce)
+        {
+            return false;
+        }
+
+        own.Switch();
+        LogInForce();
+        return true;
     }
 
     [LoggerMessage(5084, LogLevel.Warning, "Messages are stored {How} until every server has the encryption key of this one")]
@@ -108,6 +109,6 @@ internal sealed partial class EncryptionGuard(
     [LoggerMessage(5085, LogLevel.Information, "Every server has the encryption key: new messages are stored under it")]
     private partial void LogInForce();
 
-    [LoggerMessage(5086, LogLevel.Debug, "Asking whether every server has the encryption key failed")]
+    [LoggerMessage(5086, LogLevel.Warning, "Asking whether every server has the encryption key failed")]
     private partial void LogNotAsked(Exception exception);
 }

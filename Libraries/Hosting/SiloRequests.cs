@@ -6,8 +6,6 @@ namespace Bayou.Hosting;
 /// <summary>Requests without which a server cannot start.</summary>
 internal static class SiloRequests
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-
     /// <summary>
     /// Retries a request until a silo answers. A silo may be busy, be lost at this moment, or not know yet of this server, which has just joined.
     /// </summary>
@@ -17,6 +15,7 @@ internal static class SiloRequests
     /// <param name="onFailure">Called with the exception of each failed attempt.</param>
     public static async Task<T> InsistAsync<T>(TimeProvider time, Func<Task<T>> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null)
     {
+        var pauses = CallTimes.Of(time).CallPauses();
         while (true)
         {
             try
@@ -26,7 +25,7 @@ internal static class SiloRequests
             catch (Exception exception) when (exception.IsFailedCall() || exception.GetBaseException() is IFailedCall or ObjectDisposedException)
             {
                 onFailure?.Invoke(exception);
-                await Task.Delay(Pause, time, cancellationToken);
+                await Task.Delay(pauses.Next(), time, cancellationToken);
             }
         }
     }

@@ -2,6 +2,7 @@ using System.Net;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
 
 namespace Bayou.Silo.Administration;
 
@@ -12,7 +13,6 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
     public static readonly TimeSpan PinTimeout = TimeSpan.FromSeconds(45);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private bool _hasAnswered;
 
@@ -60,7 +60,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
     private async Task<ReadOnlyMemory<byte>> FetchAsync<TQuery>(Operation<TQuery> step, TQuery query, TimeSpan? usualTimeout = null)
         where TQuery : class
     {
-        var begun = client.Time.GetTimestamp();
+        var (begun, pauses) = (client.Time.GetTimestamp(), CallTimes.Default.JobPauses());
         while (true)
         {
             var mayRepeat = _hasAnswered && client.Time.GetElapsedTime(begun) < Patience;
@@ -82,7 +82,7 @@ internal sealed class RemoteBackupSource(AdminClient client, CancellationToken c
                 // The server is restarting, or the connection moves to another one.
             }
 
-            await Task.Delay(Pause, client.Time, cancellation);
+            await Task.Delay(pauses.Next(), client.Time, cancellation);
         }
     }
 

@@ -20,11 +20,6 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
     /// <summary>The shortest time between two listings, since many streams may change at once.</summary>
     private static readonly TimeSpan ListSpacing = TimeSpan.FromMilliseconds(20);
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>The longest pause after a failure, and the pause after a try that has merely not finished the job.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
-
     private readonly Dictionary<JobKey, Running> _running = [];
     private TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -90,7 +85,7 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
 
     private async Task KeepAsync(Running running)
     {
-        var (job, end, pauses) = (running.Job, running.Source.Token, new Backoff(FirstPause, LongestPause, jitter));
+        var (job, end, pauses) = (running.Job, running.Source.Token, CallTimes.Of(time).JobPauses(jitter));
         var status = new JobStatus(job, standing, time, pauses);
         using (await BeginAsync(running, status, pauses))
         {
@@ -154,7 +149,7 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
     }
 
     /// <summary>Makes one try, and returns the pause before the next; null if there is none.</summary>
-    private static async Task<TimeSpan?> TryAsync(Job job, JobStatus status, Backoff pauses, CancellationToken end)
+    private async Task<TimeSpan?> TryAsync(Job job, JobStatus status, Backoff pauses, CancellationToken end)
     {
         try
         {
@@ -164,7 +159,7 @@ public sealed class JobSupervisor(StandingJobs standing, TimeProvider time, Rand
                 status.Proceed();
             }
 
-            return isDone ? null : LongestPause;
+            return isDone ? null : CallTimes.Of(time).JobPause;
         }
         catch (Exception exception)
         {

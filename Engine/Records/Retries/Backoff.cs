@@ -11,6 +11,10 @@ public sealed class Backoff(TimeSpan first, TimeSpan longest, Random? jitter = n
     /// <summary>Whether there has been a pause since the start or the last <see cref="Reset"/>.</summary>
     public bool HasPaused => _last is not null;
 
+    /// <summary>For a caller that counts its failures itself: the first time, doubled that often, up to the limit.</summary>
+    public static TimeSpan After(int failureCount, TimeSpan first, TimeSpan longest) =>
+        TimeSpan.FromTicks((long)Math.Min(Math.ScaleB(first.Ticks, failureCount), longest.Ticks));
+
     /// <summary>The length of the next pause.</summary>
     public TimeSpan Next()
     {

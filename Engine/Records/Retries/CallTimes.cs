@@ -31,8 +31,23 @@ public sealed record CallTimes
     /// <summary>The longest pause between repeats (<c>longest_pause</c>).</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>
+    /// How long one step of a call or job waits for another server, or for a quorum (<c>step_timeout</c>). Steps that wait for less or more derive their time
+    /// from this one.
+    /// </summary>
+    public TimeSpan StepTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>The usual pause before background work that has failed is tried again (<c>job_pause</c>). The pauses of all jobs derive from it.</summary>
+    public TimeSpan JobPause { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>The times of the server that has this clock.</summary>
     public static CallTimes Of(TimeProvider time) => time is Clock clock ? clock.Times : Default;
+
+    /// <summary>Returns new pauses for the repeats of a call that a client or a start waits for.</summary>
+    public Backoff CallPauses() => new(FirstPause, LongestPause);
+
+    /// <summary>Returns new pauses for the tries of background work.</summary>
+    public Backoff JobPauses(Random? jitter = null) => new(JobPause / 2, JobPause, jitter);
 
     /// <summary>Returns a clock that carries these times. With the defaults it is the given one: the runtime has faster timers for its own.</summary>
     public TimeProvider AttachTo(TimeProvider time) => this == Of(time) ? time : new Clock(time, this);

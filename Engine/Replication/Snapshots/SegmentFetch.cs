@@ -1,4 +1,5 @@
 using Bayou.Links;
+using Bayou.Records.Retries;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
 using Bayou.Storage;
@@ -11,9 +12,6 @@ namespace Bayou.Replication.Snapshots;
 /// </summary>
 internal sealed class SegmentFetch
 {
-    /// <summary>A piece that is not here after so long is asked for again.</summary>
-    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>Timeouts in a row that are tolerated before the source is given up.</summary>
     private const int MaxTimeouts = 5;
 
@@ -48,6 +46,9 @@ internal sealed class SegmentFetch
 
     /// <summary>Whether the source lacks a piece, or does not answer.</summary>
     public bool HasFailed { get; private set; }
+
+    /// <summary>A piece that is not here after so long is asked for again.</summary>
+    private TimeSpan ChunkTimeout => CallTimes.Of(_services.Time).StepTimeout;
 
     public void OnChunk(Chunk chunk)
     {

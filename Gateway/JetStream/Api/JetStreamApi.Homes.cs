@@ -39,6 +39,7 @@ internal sealed partial class JetStreamApi
             Hops = request.Hops,
             IsAudited = request.IsAudited,
             Rights = request.Rights,
+            TimeLeft = ForwardTimeout,
         };
         var handled = HandleAsync(call with { Answer = answer => early.TrySetResult(answer) }, replyTo: "");
         await Task.WhenAny(early.Task, handled);

@@ -265,7 +265,7 @@ internal sealed partial class JetStreamApi
     private async Task<ApiReply?> HandleHereAsync(ApiSubject request, ApiCall call, string replyTo)
     {
         var body = call.Body;
-        using var deadline = BeginDeadline(request.Operation);
+        using var deadline = BeginDeadline(request.Operation, call.TimeLeft);
         try
         {
             switch (request.Operation)
@@ -303,9 +303,9 @@ internal sealed partial class JetStreamApi
     /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots and restores take as long as their streams need, and pulls
     /// and direct gets are too frequent for a timer each.
     /// </summary>
-    private RequestDeadline? BeginDeadline(ApiOperation operation) => Streams.Account.ServerCount > 1
+    private RequestDeadline? BeginDeadline(ApiOperation operation, TimeSpan? timeLeft) => Streams.Account.ServerCount > 1
         && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
-        ? RequestDeadline.Begin(TimerRange.Fit(RequestTimeout), _time)
+        ? RequestDeadline.Begin(TimerRange.Fit(timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout), _time)
         : null;
 
     private async Task SendSnapshotAsync(string stream, ApiCall call, string replyTo)

@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -74,9 +75,6 @@ internal sealed partial class OwnStreams(
     private sealed class Growth(JetStreamApi api, StreamSettings stream, int replicas, ILogger logger)
         : Job(new JobKey(JobKind.Growth, stream.Name), (api, stream.Version, replicas), peer: null)
     {
-        /// <summary>Each try is an event for the account's audit, and a limit may refuse it for good.</summary>
-        private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
-
         public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
         {
             var config = SettingsCodec.ConfigOf(AccountStreams.Shown(stream)) with { Replicas = replicas };
@@ -90,7 +88,8 @@ internal sealed partial class OwnStreams(
             return true;
         }
 
-        public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(Pause, time, end);
+        /// <summary>Each try is an event for the account's audit, and a limit may refuse it for good.</summary>
+        public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(CallTimes.Of(time).JobPause * 5, time, end);
 
         /// <summary>Most refusals come from a server that is just joining.</summary>
         public override JobFailure Judge(Exception exception) =>

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Api;
 
@@ -15,7 +16,7 @@ namespace Bayou.Gateway.JetStream.Api;
 internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog catalog, Func<string, JetStreamApi> find, TimeProvider time)
     : IStreamAdministration
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private TimeSpan Timeout => CallTimes.Of(time).RetryTime;
 
     public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => accounts.Find(account) is null
         ? Task.FromResult(ApiAnswer.Refuse(ApiOperation.AccountInfo, ApiErrors.NotEnabledForAccount))

@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Consumers;
 
@@ -68,7 +69,7 @@ internal sealed class ConsumerRequests(
                     : ApiErrors.ConsumerNotFound;
             case ApiOperation.ConsumerDelete:
                 _configs.Remove((stream.Name, subject.Consumer));
-                if (await LeaderCalls.AtMostOnceAsync(time, grain, leader => leader.DeleteConsumerAsync(subject.Consumer)) != true)
+                if (await LeaderCalls.AtMostOnceAsync(time, grain, leader => leader.DeleteConsumerAsync(subject.Consumer, RequestDeadline.Left)) != true)
                 {
                     return ApiErrors.ConsumerNotFound;
                 }
@@ -101,7 +102,8 @@ internal sealed class ConsumerRequests(
         }
 
         var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with { IsVolatile = consumer.IsVolatile };
-        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Update));
+        var change = await LeaderCalls.RetryAsync(
+            time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Update, timeLeft: RequestDeadline.Left));
         var remaining = PauseLeftOf(settings);
         return change?.Outcome == ConsumerOutcome.Done
             ? new PauseResult(remaining > TimeSpan.Zero, config.PauseUntil ?? default, remaining)
@@ -110,7 +112,7 @@ internal sealed class ConsumerRequests(
 
     private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
         SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(ApiJson.Read<UnpinRequest>(body.Span).Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
-        : await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
+        : await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name, RequestDeadline.Left)) == true ? new Done()
         : ApiErrors.ConsumerNotFound;
 
     private async Task<object> ResetAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
@@ -126,7 +128,8 @@ internal sealed class ConsumerRequests(
             return obstacle;
         }
 
-        var change = await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
+        var change = await LeaderCalls.AtMostOnceAsync(
+            time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence, RequestDeadline.Left));
         return change switch
         {
             { Consumer: { } reset } => Describe(reset) with { ResetSequence = reset.LastDelivered + 1 },
@@ -209,8 +212,8 @@ internal sealed class ConsumerRequests(
         };
         var answer = await PutAsync(request with { Config = config }, stream, known, rights);
         return answer is ApiError || known.Count == 0 ? answer
-            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(name, 0)) is { Consumer: { } reset }
-                ? Describe(reset)
+            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(name, 0, RequestDeadline.Left))
+                is { Consumer: { } reset } ? Describe(reset)
             : ApiErrors.ConsumerNotFound;
     }
 
@@ -253,7 +256,8 @@ internal sealed class ConsumerRequests(
         var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
         var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
-        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent));
+        var change = await LeaderCalls.RetryAsync(
+            time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent, timeLeft: RequestDeadline.Left));
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
         {
             // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.

@@ -187,6 +187,9 @@ internal sealed record ApiCall(string Subject, byte[] Body, Func<RequestInfo?> D
     /// <summary>The number of clusters that have passed the request on.</summary>
     public int Hops { get; init; }
 
+    /// <summary>How long the cluster that has passed the request on waits for the answer; null for a request of a client here.</summary>
+    public TimeSpan? TimeLeft { get; init; }
+
     /// <summary>Takes an answer that is due before the request's work is done; null to send it to the reply subject.</summary>
     public Action<byte[]>? Answer { get; init; }
 }

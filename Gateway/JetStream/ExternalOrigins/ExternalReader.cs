@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
@@ -147,7 +148,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         var isAllStored = StoredFrom > 0 && stream?.State.FirstSequence >= StoredFrom;
         (_session, after) = await consumers.OpenAsync(after, since, newest, isAllStored, end);
         (_heard, _heardCount) = (api.Time.GetTimestamp(), 0);
-        (_timeout, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _timeout.Ticks, LongestTimeout.Ticks)) : FirstTimeout, false);
+        (_timeout, _hasTimedOut) = (_hasTimedOut ? Backoff.After(failureCount: 2, _timeout, LongestTimeout) : FirstTimeout, false);
         return after;
     }
 

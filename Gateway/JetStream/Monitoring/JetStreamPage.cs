@@ -10,6 +10,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.JetStream.Monitoring;
@@ -23,8 +24,6 @@ internal sealed class JetStreamPage(
     StreamingOptions streaming, ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
 {
     private const int DefaultLimit = 1024;
-
-    private static readonly TimeSpan SummaryTimeout = TimeSpan.FromSeconds(1);
 
     private JetStreamOptions Own => settings.Options.JetStream;
 
@@ -42,6 +41,8 @@ internal sealed class JetStreamPage(
     };
 
     private ServerLimits Limits => new(Own.Limits.MaxAckPending, Own.Limits.MaxRequestBatch, Own.Limits.DuplicateWindow);
+
+    private TimeSpan SummaryTimeout => CallTimes.Of(time).StepTimeout / 2;
 
     public Task<IReadOnlyList<HealthProblem>> CheckAsync(HealthQuestion question) => health.CheckAsync(question);
 

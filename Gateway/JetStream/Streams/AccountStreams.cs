@@ -10,6 +10,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Streams;
 
@@ -21,8 +22,6 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 {
     /// <summary>How long pulls and direct gets go by the last look for a channel's view.</summary>
     private static readonly TimeSpan ViewLife = TimeSpan.FromSeconds(1);
-
-    private static readonly TimeSpan ViewTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly string _prefix = ChannelKey.PrefixOf(account.Name);
 
@@ -41,6 +40,8 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     /// <inheritdoc cref="Account.HasJetStream"/>
     public bool AreAllowed => account.HasJetStream;
+
+    private TimeSpan ViewTimeout => CallTimes.Of(time).StepTimeout / 20;
 
     /// <summary>Whether a request is for this account's streams: the account may use the JetStream of another account or of a leaf instead.</summary>
     public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject) && !account.UsesJetStreamOfLeaf;
@@ -205,7 +206,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
         stream = WithKeys(stream);
-        var create = () => LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream));
+        var create = () => LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream, RequestDeadline.Left));
         return Shown(SuperCluster is not { } cluster || catalog.Find(stream.Name) is not null ? await create()
             : await IsOneTooManyAsync(stream) ? new StreamChange(StreamOutcome.TooMany)
             : await cluster.Names.ChangeAsync(stream, current: null, create));
@@ -214,7 +215,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null)
     {
         stream = stream with { Name = KeyOf(stream.Name) };
-        var update = () => Streams.UpdateAsync(stream, loader);
+        var update = () => Streams.UpdateAsync(stream, loader, RequestDeadline.Left);
         return Shown(await (SuperCluster?.Names.ChangeAsync(stream, catalog.Find(stream.Name), update) ?? update()));
     }
 
@@ -222,7 +223,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     {
         var change = group == 0
             ? await StreamDeletion.DeleteAsync(() => Streams, KeyOf(name), time)
-            : await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name), group));
+            : await LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name), group, RequestDeadline.Left));
         if (SuperCluster is { } cluster && !DirectoryEntry.IsRegional(name))
         {
             await cluster.Directory.AnnounceAsync();

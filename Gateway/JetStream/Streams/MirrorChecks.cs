@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Streams;
 
@@ -13,10 +14,10 @@ internal sealed class MirrorChecks(IGrainFactory grains, TimeProvider time)
 
     private static readonly TimeSpan Life = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A mirror that takes longer, as while it has no leader, leaves the read to another cluster.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
-
     private readonly RecentlyUsed<string, (Task<StreamStats?> Stats, long Asked)> _known = new(time);
+
+    /// <summary>A mirror that takes longer, as while it has no leader, leaves the read to another cluster.</summary>
+    private TimeSpan Timeout => CallTimes.Of(time).StepTimeout / 4;
 
     /// <summary>A mirror that has not heard from its absent origin since a restart answers with what it has, since no other stream knows better.</summary>
     public static bool IsCaughtUp(StreamStats? mirror, bool isOriginInReach) => mirror?.Origins is [{ Lag: <= MaxLag } origin]

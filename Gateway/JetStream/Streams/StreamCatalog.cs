@@ -10,6 +10,7 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.Streams;
@@ -22,14 +23,8 @@ internal sealed partial class StreamCatalog(
     AccountTable accounts, IGrainFactory grains, Func<StreamSettings, StreamPublisher> listen, InterestScope scope, ClientGate gate, TimeProvider time,
     ILogger logger) : IDisposable
 {
-    /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-
     /// <summary>A watch is answered within a second. One that went through a server which is gone would keep new streams unknown here for ten.</summary>
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(1.5);
-
-    /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
-    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
@@ -117,44 +112,36 @@ internal sealed partial class StreamCatalog(
     public int KnownLevel => _knownLevel;
 
     /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
-    public async Task FollowAsync()
+    public Task FollowAsync()
     {
-        var (hasWarned, takesRemoved, answered, known, stopping) = (false, true, time.GetTimestamp(), -1, _stopping.Token);
-        var timeoutCount = 0;
-        while (!stopping.IsCancellationRequested)
+        var (takesRemoved, known, timeoutCount, stopping) = (true, -1, 0, _stopping.Token);
+        return WatchLoop.RunAsync(WatchAsync, LogNotFollowed, time, stopping);
+
+        async Task<bool> WatchAsync()
         {
+            // A long list on a busy machine may simply take longer, so each timeout in a row doubles the next one. The first list is the longest.
+            var timeout = known < 0 ? 8 * WatchTimeout : Backoff.After(timeoutCount, WatchTimeout, 8 * WatchTimeout);
+            var watching = grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved);
+            watching.Ignore();
+            CatalogUpdate news;
             try
             {
-                // A long list on a busy machine may simply take longer, so each timeout in a row doubles the next one.
-                var watching = grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved);
-                watching.Ignore();
-                var news = await watching.WaitAsync(WatchTimeout * (1 << Math.Min(known < 0 ? 3 : timeoutCount, 3)), time, stopping);
-                timeoutCount = 0;
-                Take(news);
-                gate.Open();
-                known = _streams.Count;
-
-                // The last deletions may be others than those that this gateway has missed. Then only the full list helps.
-                takesRemoved = news.Removed is null || known == news.Count;
-                (hasWarned, answered) = (false, time.GetTimestamp());
+                news = await watching.WaitAsync(timeout, time, stopping);
             }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            catch (TimeoutException)
             {
-                return;
+                timeoutCount++;
+                throw;
             }
-            catch (Exception exception)
-            {
-                timeoutCount += exception is TimeoutException ? 1 : 0;
 
-                // Keep trying whatever failed, or publishers to new streams would wait for ever. One warning per outage is enough.
-                if (!hasWarned && time.GetElapsedTime(answered) > QuietTime)
-                {
-                    hasWarned = true;
-                    LogNotFollowed(exception);
-                }
+            timeoutCount = 0;
+            Take(news);
+            gate.Open();
+            known = _streams.Count;
 
-                await Task.Delay(Pause, time);
-            }
+            // The last deletions may be others than those that this gateway has missed. Then only the full list helps.
+            takesRemoved = news.Removed is null || known == news.Count;
+            return false;
         }
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Streams;
 
@@ -18,7 +19,7 @@ internal static class StreamDeletion
 
         // An older server tells no group, and deletes by name.
         return stream.Group == 0
-            ? await LeaderCalls.AtMostOnceAsync(time, () => streams().DeleteAsync(name))
-            : await LeaderCalls.RetryAsync(time, () => streams().DeleteAsync(name, stream.Group));
+            ? await LeaderCalls.AtMostOnceAsync(time, () => streams().DeleteAsync(name, timeLeft: RequestDeadline.Left))
+            : await LeaderCalls.RetryAsync(time, () => streams().DeleteAsync(name, stream.Group, RequestDeadline.Left));
     }
 }

@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Streams;
 
@@ -17,9 +18,6 @@ internal sealed partial class StreamRequests(
     AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, CurrentSettings server, string serverName,
     TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
 {
-    /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
-    private static readonly TimeSpan CatalogTimeout = TimeSpan.FromMilliseconds(500);
-
     /// <summary>How long a list waits for a stream on another server: clients wait five seconds for the list.</summary>
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(4);
 
@@ -39,6 +37,9 @@ internal sealed partial class StreamRequests(
     private string? ClusterName => account.SuperCluster?.Name ?? server.Options.Cluster?.Name;
 
     private DateTimeOffset Now => time.GetUtcNow();
+
+    /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
+    private TimeSpan CatalogTimeout => CallTimes.Of(time).StepTimeout / 4;
 
     /// <inheritdoc cref="AccountStreams.FindAsync"/>
     public ValueTask<StreamSettings?> FindAsync(string name) => account.FindAsync(name);
@@ -500,7 +501,8 @@ internal sealed partial class StreamRequests(
         }
 
         var purge = new StreamPurge(request.Filter, request.Before, request.Keep);
-        var purged = await LeaderCalls.AtMostOnceAsync(time, () => grains.GetStream(stream.Channel), grain => grain.PurgeAsync(purge));
+        var purged = await LeaderCalls.AtMostOnceAsync(
+            time, () => grains.GetStream(stream.Channel), grain => grain.PurgeAsync(purge, timeLeft: RequestDeadline.Left));
         return new PurgeResult(Success: true, purged ?? 0);
     }
 
@@ -536,7 +538,7 @@ internal sealed partial class StreamRequests(
         }
 
         var isErased = await LeaderCalls.AtMostOnceAsync(
-            time, () => grains.GetStream(stream.Channel), grain => grain.RemoveAsync(request.Sequence, !request.NoErase));
+            time, () => grains.GetStream(stream.Channel), grain => grain.RemoveAsync(request.Sequence, !request.NoErase, RequestDeadline.Left));
         if (isErased == true)
         {
             return new Done();

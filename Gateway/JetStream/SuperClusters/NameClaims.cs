@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
@@ -16,7 +17,6 @@ internal sealed class NameClaims
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestContest = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly StreamDirectory _directory;
     private readonly HomeCalls _calls;
@@ -40,6 +40,8 @@ internal sealed class NameClaims
     }
 
     private IClaimsGrain Claims => _grains.GetGrain<IClaimsGrain>(0);
+
+    private TimeSpan Pause => CallTimes.Of(_time).FirstPause * 2;
 
     /// <summary>Judges a claim by the streams and the claims of other clusters.</summary>
     public static ClaimVerdict Judge(NameClaim wanted, IEnumerable<DirectoryEntry> streams, IEnumerable<NameClaim> claims)

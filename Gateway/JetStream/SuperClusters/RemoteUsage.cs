@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
@@ -12,15 +13,14 @@ internal sealed class RemoteUsage
 {
     private const string Verb = "JS_USAGE";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
-
     private readonly StreamDirectory _directory;
     private readonly HomeCalls _calls;
+    private readonly TimeSpan _timeout;
     private readonly RecentlyUsed<(string Account, string Cluster), Answer> _answers;
 
     public RemoteUsage(StreamDirectory directory, HomeCalls calls, IGrainFactory grains, TimeProvider time)
     {
-        (_directory, _calls) = (directory, calls);
+        (_directory, _calls, _timeout) = (directory, calls, CallTimes.Of(time).StepTimeout / 2);
         _answers = new(time) { MayGo = answer => !directory.View.FindElsewhere(answer.Account).Any(entry => entry.Home == answer.Cluster) };
         calls.Handle(Verb, async (_, account) =>
             DirectoryJson.Write(await grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(Encoding.UTF8.GetString(account))));
@@ -35,7 +35,7 @@ internal sealed class RemoteUsage
 
     private async Task<AccountUsage[]> AskAsync(string account, string cluster, IEnumerable<DirectoryEntry> listed)
     {
-        if (await _calls.CallAsync(cluster, Verb, Encoding.UTF8.GetBytes(account), Timeout) is { } body)
+        if (await _calls.CallAsync(cluster, Verb, Encoding.UTF8.GetBytes(account), _timeout) is { } body)
         {
             _answers.Set((account, cluster), new Answer(account, cluster, DirectoryJson.Read<AccountUsage[]>(body)));
         }

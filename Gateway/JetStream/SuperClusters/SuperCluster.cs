@@ -2,6 +2,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
@@ -17,11 +18,6 @@ internal sealed partial class SuperCluster
 
     /// <summary>How long after its start a server holds requests for unknown streams, while it has yet to hear from a configured cluster.</summary>
     private static readonly TimeSpan Introduction = TimeSpan.FromSeconds(2.5);
-
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
-    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _introduced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -66,6 +62,8 @@ internal sealed partial class SuperCluster
     /// <summary>Completes when this server has compared its lists with the configured clusters, or has waited a moment for them.</summary>
     public Task Introduced => _introduced.Task;
 
+    private TimeSpan Pause => CallTimes.Of(_time).LongestPause;
+
     /// <summary>The cluster that has a stream which this one does not serve; null if it is served here, or does not exist.</summary>
     public string? FindHome(string key) => Publishes.Find(key)?.Home;
 
@@ -89,28 +87,14 @@ internal sealed partial class SuperCluster
 
     private async Task WatchAsync(CancellationToken stopping)
     {
-        var (hasWarned, answered) = (false, _time.GetTimestamp());
-        while (true)
+        await WatchLoop.RunAsync(FollowAsync, LogNotFollowed, _time, stopping);
+        stopping.ThrowIfCancellationRequested();
+
+        async Task<bool> FollowAsync()
         {
-            try
-            {
-                await (Loaded.IsCompleted ? Stored.WatchAsync(stopping) : Stored.CatchUpAsync().WaitAsync(stopping));
-                _loaded.TrySetResult();
-                (hasWarned, answered) = (false, _time.GetTimestamp());
-            }
-            catch (Exception exception) when (!stopping.IsCancellationRequested)
-            {
-                // Keep trying whatever failed, or new streams of other clusters would stay unknown. One warning per outage is enough.
-                if (!hasWarned && _time.GetElapsedTime(answered) > QuietTime)
-                {
-                    hasWarned = true;
-                    LogNotFollowed(exception);
-                }
-
-                await Task.Delay(Pause, _time, stopping);
-            }
-
-            stopping.ThrowIfCancellationRequested();
+            await (Loaded.IsCompleted ? Stored.WatchAsync(stopping) : Stored.CatchUpAsync().WaitAsync(stopping));
+            _loaded.TrySetResult();
+            return false;
         }
     }
 

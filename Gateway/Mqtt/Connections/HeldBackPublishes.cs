@@ -28,9 +28,6 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
 
     private const int MaxBurst = 256;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
-
     private readonly Lock _gate = new();
     private readonly StreamingConnection _sender = new() { Refusals = new RefusalNotes { IsRepeating = true } };
     private readonly List<Copy> _copies = [];
@@ -91,12 +88,13 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     {
         try
         {
-            var (backoff, length) = (new Backoff(FirstPause, LongestPause), 1);
+            var (backoff, length) = (new Backoff(CallTimes.Of(time).JobPause / 20, CallTimes.Of(time).JobPause), 1);
             while (TryChooseBurst(length, out var burst))
             {
                 if (await TryStoreAsync(burst))
                 {
-                    (backoff, length) = (new Backoff(FirstPause, LongestPause), Math.Min(2 * length, MaxBurst));
+                    backoff.Reset();
+                    length = Math.Min(2 * length, MaxBurst);
                 }
                 else
                 {

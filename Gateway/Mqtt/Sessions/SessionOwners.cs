@@ -41,8 +41,6 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     /// <summary>A longer delay of a will is left to the sweeper, and needs no timer.</summary>
     private const int LongestTimerMilliseconds = 60_000;
 
-    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<string, ISessionOwner> _owners = new(StringComparer.Ordinal);
     private readonly AwaitedReplies<string, bool> _asked = new();
@@ -64,6 +62,8 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             }
         }
     }
+
+    private TimeSpan ReleaseTimeout => CallTimes.Of(stores.Time).StepTimeout;
 
     /// <summary>The reply subject that leads to <see cref="ISessionOwner.Reply"/>.</summary>
     public string ReplySubjectOf(string key, string request) => $"{ReplyPrefix}{server}.reply.{key}.{request}";

@@ -5,6 +5,7 @@ using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -18,9 +19,6 @@ internal sealed partial class SharedSubscription : ILogReader
 {
     private const int PageLength = 1024;
     private const int MaxTries = 64;
-
-    /// <summary>The longest wait for other servers to make their changes.</summary>
-    private static readonly TimeSpan TurnTime = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _gate = new();
     private readonly SharedSubscriptions _all;
@@ -67,6 +65,9 @@ internal sealed partial class SharedSubscription : ILogReader
 
     /// <summary>The members whose connections or sessions the sweeper has found ended, each with whether it stays.</summary>
     public Dictionary<long, bool> Dismissals { get; } = [];
+
+    /// <summary>The longest wait for other servers to make their changes.</summary>
+    private TimeSpan TurnTime => CallTimes.Of(_stores.Time).StepTimeout / 8;
 
     /// <summary>The key of the record, which no client id has.</summary>
     public static string KeyOf(string filter) => "share-" + SessionStore.KeyOf(filter);

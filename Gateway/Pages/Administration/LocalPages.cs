@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -8,11 +9,11 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>Runs the operations of this server for its own NATS clients, and for those of gateways.</summary>
 internal sealed partial class LocalPages(AdministrationResponder responder, TimeProvider time, ILogger<ClientRequests> logger) : IPages, IPageService
 {
-    /// <summary>Shorter than a gateway waits for a grain.</summary>
-    private static readonly TimeSpan LongestCall = TimeSpan.FromSeconds(5);
-
     /// <summary>The answers that wait for their gateways, which limit their number. An answer is removed while a call reads from it.</summary>
     private readonly ConcurrentDictionary<Guid, Relayed> _waiting = new();
+
+    /// <summary>Shorter than a gateway waits for a grain.</summary>
+    private TimeSpan LongestCall => CallTimes.Of(time).Timeout / 2;
 
     public async IAsyncEnumerable<AnswerPart> AnswerAsync(AdmittedRequest request)
     {

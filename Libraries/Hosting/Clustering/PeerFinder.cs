@@ -16,9 +16,6 @@ namespace Bayou.Hosting.Clustering;
 internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEndpoints endpoints, IPAddress address, string clusterId, TimeProvider time)
     : BackgroundService, IInternalSubscriber
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(16);
-
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         try
@@ -35,7 +32,7 @@ internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEn
         var subject = Encoding.UTF8.GetBytes($"_STAN.peers.{clusterId}");
         router.Subscribe(subject, this, scope: InterestScope.Cluster);
         var publisher = router.CreatePublisher();
-        var backoff = new Backoff(FirstPause, LongestPause);
+        var backoff = new Backoff(CallTimes.Of(time).JobPause, CallTimes.Of(time).JobPause * 16);
         while (true)
         {
             publisher.Publish(subject, replyTo: [], mesh.Invite(address));

@@ -64,6 +64,46 @@ public sealed class RetriesTests
     }
 
     [Fact]
+    public void TimeAfterFailures_DoublesAndNeverOverflows()
+    {
+        int[] failureCounts = [0, 1, 2, 3, 64, int.MaxValue];
+        Assert.Equal([1.0, 2, 4, 5, 5, 5], failureCounts.Select(static count => Backoff.After(count, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)))
+            .Select(static time => time.TotalSeconds));
+    }
+
+    [Fact]
+    public async Task Watch_OutlastsFailuresAndReportsEachLongOutageOnce()
+    {
+        var (clock, rounds, reported) = (new FakeTimeProvider(), 0, new List<string>());
+        var time = new CallTimes { FirstPause = TimeSpan.Zero }.AttachTo(clock);
+        await WatchLoop.RunAsync(
+            () =>
+            {
+                clock.Advance(TimeSpan.FromSeconds(20));
+                return ++rounds is 5 or 8 ? Task.FromResult(rounds == 8) : throw new IOException($"round {rounds}");
+            },
+            exception => reported.Add(exception.Message),
+            time,
+            TestContext.Current.CancellationToken);
+        Assert.Equal(["round 2", "round 7"], reported);
+    }
+
+    [Fact]
+    public void Deadline_GoesOnWithTheTimeThatIsLeft()
+    {
+        var (here, there) = (new FakeTimeProvider(), new FakeTimeProvider(DateTimeOffset.UnixEpoch));
+        Assert.Null(RequestDeadline.Continue(RequestDeadline.Left, there));
+        using var begun = RequestDeadline.Begin(TimeSpan.FromSeconds(10), here);
+        here.Advance(TimeSpan.FromSeconds(7));
+        using var continued = RequestDeadline.Continue(RequestDeadline.Left, there);
+        there.Advance(TimeSpan.FromSeconds(2));
+        Assert.False(RequestDeadline.Passed.IsCancellationRequested);
+        there.Advance(TimeSpan.FromSeconds(2));
+        Assert.True(RequestDeadline.Passed.IsCancellationRequested);
+        Assert.Equal(TimeSpan.Zero, RequestDeadline.Left);
+    }
+
+    [Fact]
     public void Clock_CarriesTimesThatDifferFromTheDefaults()
     {
         var (time, times) = (new FakeTimeProvider(), new CallTimes { RetryTime = TimeSpan.FromSeconds(1) });

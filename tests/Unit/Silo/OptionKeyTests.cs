@@ -241,7 +241,8 @@ public sealed class OptionKeyTests
             "resolver_tls.timeout", "tls.ocsp_peer.ca_timeout", "websocket.tls.ocsp_peer.ca_timeout", "mqtt.tls.ocsp_peer.ca_timeout",
             "leafnodes.tls.ocsp_peer.ca_timeout", "leafnodes.remotes.tls.ocsp_peer.ca_timeout", "bayou.dashboard_tls.ocsp_peer.ca_timeout",
             "gateway.tls.ocsp_peer.ca_timeout", "gateway.gateways.tls.ocsp_peer.ca_timeout", "bayou.calls.timeout", "bayou.calls.link_timeout",
-            "bayou.calls.retry_time", "bayou.calls.no_majority_time", "bayou.calls.first_pause", "bayou.calls.longest_pause",
+            "bayou.calls.retry_time", "bayou.calls.no_majority_time", "bayou.calls.first_pause", "bayou.calls.longest_pause", "bayou.calls.step_timeout",
+            "bayou.calls.job_pause",
         ];
         string[] waitedForByNobody =
         [

@@ -59,6 +59,8 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("bayou.calls.no_majority_time", ["800ms", "2s"]),
         ("bayou.calls.first_pause", ["1ms", "50ms"]),
         ("bayou.calls.longest_pause", ["30ms", "400ms"]),
+        ("bayou.calls.step_timeout", ["1500ms", "3s"]),
+        ("bayou.calls.job_pause", ["300ms", "1500ms"]),
         ("bayou.majority_timeout", ["500ms", "5s"]),
         ("bayou.start_buffer", [1 << 16, 4 << 20]),
         ("bayou.scrub_interval", ["0s", "20s", "2m"]),

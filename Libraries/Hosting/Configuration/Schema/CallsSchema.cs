@@ -21,7 +21,11 @@ internal static class CallsSchema
         Time("first_pause", (times, value) => times with { FirstPause = value })
             .Means("Pause before the first repeat. Each later one is twice as long.", "10ms"),
         Time("longest_pause", (times, value) => times with { LongestPause = value })
-            .Means("Longest pause between repeats.", "100ms"));
+            .Means("Longest pause between repeats.", "100ms"),
+        Time("step_timeout", (times, value) => times with { StepTimeout = value })
+            .Means("Time that one step of a call or job waits for another server or for a quorum. Some steps take a fraction or a multiple of it.", "2s"),
+        Time("job_pause", (times, value) => times with { JobPause = value })
+            .Means("Pause before background work that has failed is tried again. Some jobs take a fraction or a multiple of it.", "1s"));
 
     public static ServerOptions Read(ServerOptions options, ConfigEntry entry, SchemaReader reader) =>
         options with { Streaming = options.Streaming with { Calls = reader.ReadBlock(Keys, entry, "calls", options.Streaming.Calls) } };

@@ -5,10 +5,12 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
@@ -57,6 +59,27 @@ public sealed class RepeatedDeletionTests
             isAnswerLost = true;
             Assert.Equal(StreamOutcome.Done, (await streams.CreateAsync(settings with { Subjects = ["new"] })).Outcome);
             throw new SiloUnavailableException();
+        }
+    }
+
+    [Fact]
+    public async Task Deletion_TellsTheTimeThatItsRequestHasLeft()
+    {
+        var (time, told) = (new FakeTimeProvider(), default(object));
+        using var deadline = RequestDeadline.Begin(TimeSpan.FromSeconds(10), time);
+        await StreamDeletion.DeleteAsync(() => Fake.Of<IStreamsGrain>(Answer), "S", time);
+        Assert.Equal(TimeSpan.FromSeconds(6), told);
+
+        object Answer(string method, object?[] arguments)
+        {
+            if (method == nameof(IStreamsGrain.FindAsync))
+            {
+                time.Advance(TimeSpan.FromSeconds(4));
+                return Task.FromResult<StreamSettings?>(new StreamSettings { Name = "S", Group = 1 });
+            }
+
+            told = arguments[^1];
+            return Task.FromResult(new StreamChange(StreamOutcome.Done));
         }
     }
 
