@@ -35,13 +35,13 @@ public sealed class RefusalNotes
     private List<RefusedPublish>? _refused;
     private volatile ChannelPublisher[] _heldChannels = [];
 
-    /// <summary>Stands for the message that is being published. On the sender's read loop only.</summary>
+    /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
 
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
 
-    /// <summary>Names the channels for which the sender holds messages back. Its later ones are noted here too, and not sent. Any thread.</summary>
+    /// <summary>Names the channels for which the sender holds messages back. Later messages for them are noted as refused, and not sent. Any thread.</summary>
     public void HoldBack(ChannelPublisher[] channels) => _heldChannels = channels;
 
     /// <summary>Any thread.</summary>

@@ -24,7 +24,7 @@ public sealed class LateChangeTests
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
         IServiceProvider? services = null;
         builder.AddFeature(new ServerFeature("Grains", static (_, _) => { }, (server, _) => services = server.Services));
-        builder.AddBayou("-a", "127.0.0.1", "-p", "-1", "-st", "memory");
+        builder.AddBayou("-a", "127.0.0.1", "-p", "-1", "-st", "memory", "-js");
         using var application = builder.Build();
         await application.StartAsync(Token);
         await using var client = new NatsConnection(application.Services.GetRequiredService<BayouServer>().ClientOptions);

@@ -17,7 +17,7 @@ internal static class StreamDeletion
             return new StreamChange(StreamOutcome.NotFound);
         }
 
-        // An older server tells no group, and deletes by name.
+        // An older server does not report the group, and deletes by name.
         return stream.Group == 0
             ? await LeaderCalls.AtMostOnceAsync(time, () => streams().DeleteAsync(name, timeLeft: RequestDeadline.Left))
             : await LeaderCalls.RetryAsync(time, () => streams().DeleteAsync(name, stream.Group, RequestDeadline.Left));

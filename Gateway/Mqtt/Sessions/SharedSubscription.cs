@@ -180,6 +180,8 @@ internal sealed partial class SharedSubscription : ILogReader
         try
         {
             var end = await FollowLogAsync(members);
+
+            // No call has failed here: another server has written first, and will now give way. So there is no pause.
             for (var tries = 1; !await TryUpdateAsync(members, dismissals, end, isDue); tries++)
             {
                 if (tries == MaxTries)
