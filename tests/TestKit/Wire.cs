@@ -33,6 +33,9 @@ public sealed class Wire : IDisposable
     /// <summary>Whether all that goes back to the caller is lost. Cut the line before it carries answers again.</summary>
     public bool LosesAnswers { get; set; }
 
+    /// <summary>A text at which the line is cut once, before it reaches the target; null again after that. It must come in one read.</summary>
+    public string? CutsAt { get; set; }
+
     public long CarriedBytes => Interlocked.Read(ref _carriedBytes);
 
     /// <summary>The last request to the proxy.</summary>
@@ -93,6 +96,13 @@ public sealed class Wire : IDisposable
         var buffer = new byte[SmallBuffer];
         while (await from.ReceiveAsync(buffer.AsMemory(0, Math.Clamp(BytesPerSecond / 10, 100, SmallBuffer))) is > 0 and var count)
         {
+            if (!isAnswer && CutsAt is { } text && buffer.AsSpan(0, count).IndexOf(Encoding.UTF8.GetBytes(text)) >= 0)
+            {
+                CutsAt = null;
+                Cut();
+                return;
+            }
+
             int speed;
             while ((speed = BytesPerSecond) == 0)
             {

@@ -68,6 +68,23 @@ public sealed class ForwardingTests : IAsyncDisposable
         await shop.WaitForPageAsync("/healthz?details=true", static page => !page.TryGetProperty("standing_jobs", out _));
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_copy_for_MQTT_sessions_that_is_lost_with_its_connection_is_sent_again()
+    {
+        const string Copies = "$MQTT.msgs.";
+        using var wire = new Wire(_port) { CutsAt = $"MSG {Copies}" };
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        var copies = centre.Connection.Subscribe($"{Copies}>");
+        await centre.CreateAsync("SALES");
+        var till = await _servers.ConnectAsync(await StartShopAsync(wire.Url, $"{Forward}, compression: off"));
+
+        await till.PublishAsync("SALES.a", "1", "NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n");
+
+        await ExpectAsync(centre, till, 1);
+        Assert.Null(wire.CutsAt);
+        Assert.Equal(["1"], TakeAll(copies));
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task A_line_of_fifty_kilobits_carries_each_message_once()
     {
