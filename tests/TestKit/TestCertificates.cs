@@ -72,6 +72,22 @@ public sealed class TestCertificates : IDisposable
     /// <summary>A certificate with its key, for a client of this process.</summary>
     public X509Certificate2 Load(string name) => X509Certificate2.CreateFromPemFile(CertificateFile(name), KeyFile(name));
 
+    /// <summary>Writes a server's certificate for one host name or address alone, under that name.</summary>
+    public void WriteForHost(string host)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        if (IPAddress.TryParse(host, out var address))
+        {
+            names.AddIpAddress(address);
+        }
+        else
+        {
+            names.AddDnsName(host);
+        }
+
+        Write(host, "CN=one host", names, _authority, DateTimeOffset.UtcNow.AddDays(1), ForServers);
+    }
+
     public void Dispose()
     {
         _authority.Dispose();

@@ -85,6 +85,26 @@ public sealed class RemoteTests : Sites
             + $"ca_file: \"{certificates.CaFile}\", timeout: 20, handshake_first: true";
     }
 
+    [Theory, InlineData("localhost"), InlineData("127.0.0.1")]
+    public async Task A_discovered_server_may_have_a_certificate_for_the_configured_name_or_for_its_address(string host)
+    {
+        using var certificates = new TestCertificates();
+        certificates.WriteForHost(host);
+        var (hubs, leaf) = (Add("nn", "hub"), Add('B', "leaf"));
+        await Task.WhenAll(hubs[0].StartAsync(Hub(hubs[0], "server")), hubs[1].StartAsync(Hub(hubs[1], host)));
+        await Site.SettleAsync(await hubs[0].ConnectAsync(), await hubs[1].ConnectAsync());
+        var remote = $"url: \"tls://localhost:{hubs[0].LeafPort}\", tls {{ ca_file: \"{certificates.CaFile}\", timeout: 20 }}";
+        await leaf.StartAsync($"leafnodes {{ remotes: [ {{ {remote} }} ] }}");
+        await leaf.WaitForLeavesAsync(1);
+
+        await hubs[0].KillAsync();
+
+        await hubs[1].WaitForLeavesAsync(1);
+
+        string Hub(Site hub, string name) => hub.Cluster("hubs", hubs) + $"leafnodes {{ {hub.Listen}, "
+            + $"tls {{ cert_file: \"{certificates.CertificateFile(name)}\", key_file: \"{certificates.KeyFile(name)}\", timeout: 20 }} }}";
+    }
+
     [Fact]
     public async Task Reloads_at_both_ends_bring_the_authority_that_a_certificate_needs()
     {

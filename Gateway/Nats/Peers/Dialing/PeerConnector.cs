@@ -62,8 +62,8 @@ internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, Ti
         }
     }
 
-    /// <summary>Connects to a server whose TLS handshake, if there is one, comes first. Its certificate must be for <paramref name="host"/>.</summary>
-    public Task<DialedTransport> ConnectAsync(DialKind kind, IPEndPoint server, TlsHandshake? tls, string host, CancellationToken stopping) => CallAsync(
+    /// <summary>Connects to a server whose TLS handshake, if there is one, comes first. Its certificate must have one of the names.</summary>
+    public Task<DialedTransport> ConnectAsync(DialKind kind, IPEndPoint server, TlsHandshake? tls, TlsNames names, CancellationToken stopping) => CallAsync(
         async call =>
         {
             call.LimitTo(kind.Timeout);
@@ -71,7 +71,7 @@ internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, Ti
             if (tls is not null)
             {
                 call.LimitTo(tls.Timeout);
-                await call.SecureAsync(tls.Call(host));
+                await call.SecureAsync(tls.Call(names));
             }
 
             return call.Finish();

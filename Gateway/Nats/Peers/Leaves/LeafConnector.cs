@@ -16,15 +16,15 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
 {
     private const int KeyBytes = 16;
 
-    /// <summary>Connects to a server. <paramref name="tlsName"/> is the name that its certificate must have.</summary>
+    /// <summary>Connects to a server. Its certificate must have one of the names.</summary>
     /// <exception cref="IOException">The server cannot be reached, or is no port for leaves; the message says why.</exception>
-    public Task<OpenedLeaf> ConnectAsync(LeafUrl url, string tlsName, CancellationToken stopping) => connector.CallAsync(
+    public Task<OpenedLeaf> ConnectAsync(LeafUrl url, TlsNames names, CancellationToken stopping) => connector.CallAsync(
         async call =>
         {
             call.LimitTo(remote.Proxy?.Timeout ?? dialTimeout);
             await DialAsync(call, url.Server);
             call.LimitTo(remote.HandshakeTimeout + (remote.Tls?.Timeout ?? TimeSpan.Zero));
-            return await (url.IsWebSocket ? OpenWebSocketAsync(call, url, tlsName) : OpenAsync(call, url, tlsName));
+            return await (url.IsWebSocket ? OpenWebSocketAsync(call, url, names) : OpenAsync(call, url, names));
         },
         static e => e switch
         {
@@ -66,7 +66,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
 
         if (through.Scheme == Uri.UriSchemeHttps)
         {
-            await SecureAsync(call, new TlsOptions(), host);
+            await SecureAsync(call, new TlsOptions(), new TlsNames(host));
         }
 
         var login = proxy.User is null
@@ -76,21 +76,21 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
     }
 
     /// <summary>Encrypts a connection. The files are read each time, since certificates are replaced before they expire.</summary>
-    private static Task SecureAsync(PeerCall call, TlsOptions? options, string name) =>
-        call.SecureAsync(new TlsHandshake(options ?? new TlsOptions()).Call(name));
+    private static Task SecureAsync(PeerCall call, TlsOptions? options, TlsNames names) =>
+        call.SecureAsync(new TlsHandshake(options ?? new TlsOptions()).Call(names));
 
-    private async Task<OpenedLeaf> OpenAsync(PeerCall call, LeafUrl url, string tlsName)
+    private async Task<OpenedLeaf> OpenAsync(PeerCall call, LeafUrl url, TlsNames names)
     {
         var isFirst = remote.Tls?.HandshakeFirst is not null;
         if (isFirst)
         {
-            await SecureAsync(call, remote.Tls, tlsName);
+            await SecureAsync(call, remote.Tls, names);
         }
 
         var greeting = LeafInfo.Read(await call.ReadInfoAsync(PeerHandshake.MaxLineBytes));
         if (!isFirst && greeting.TlsRequired)
         {
-            await SecureAsync(call, remote.Tls, tlsName);
+            await SecureAsync(call, remote.Tls, names);
         }
         else if (!isFirst && (remote.Tls is not null || url.IsEncrypted))
         {
@@ -100,12 +100,12 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
         return new OpenedLeaf(call.Finish(), webSocket: null) { Greeting = greeting };
     }
 
-    private async Task<OpenedLeaf> OpenWebSocketAsync(PeerCall call, LeafUrl url, string tlsName)
+    private async Task<OpenedLeaf> OpenWebSocketAsync(PeerCall call, LeafUrl url, TlsNames names)
     {
         const string Deflate = "permessage-deflate";
         if (url.IsEncrypted || remote.Tls is not null)
         {
-            await SecureAsync(call, remote.Tls, tlsName);
+            await SecureAsync(call, remote.Tls, names);
         }
 
         var headers = await AskAsync(

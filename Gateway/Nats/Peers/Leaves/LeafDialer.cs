@@ -1,10 +1,10 @@
-using System.Net;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
@@ -85,7 +85,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
 
         var account = FindAccount() ?? throw new IOException($"this server does not know the account {remote.Account}");
         var dialing = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, connector, Peers.Time);
-        await using var opened = await dialing.ConnectAsync(url, TlsNameOf(url), stopping);
+        await using var opened = await dialing.ConnectAsync(url, TlsNamesOf(url), stopping);
         await using var handshake = new LeafHandshake(opened.Transport, Peers.Time);
         var (greeting, welcome) = await LogInAsync(opened, handshake, url, account, stopping);
         var terms = TermsOf(account, greeting, welcome);
@@ -186,10 +186,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         Forwarded = remote.Forward?.Subjects ?? [],
     };
 
-    /// <summary>The name that a certificate must have. Servers are discovered by their addresses, but have certificates for the configured name.</summary>
-    private string TlsNameOf(LeafUrl url) => !_configured.Contains(url) && IPAddress.TryParse(url.Server.Host, out _)
-        ? Array.Find(_configured, static known => !IPAddress.TryParse(known.Server.Host, out _))?.Server.Host ?? url.Server.Host
-        : url.Server.Host;
+    private TlsNames TlsNamesOf(LeafUrl url) =>
+        _configured.Contains(url) ? new(url.Server.Host) : TlsNames.OfDiscovered(url.Server.Host, _configured.Select(static known => known.Server.Host));
 
     /// <summary>Remembers the other servers of the remote's cluster.</summary>
     private void Discover(LeafInfo info)

@@ -4,6 +4,7 @@ using Bayou.Gateway.Peers.Dialing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
@@ -224,7 +225,7 @@ internal sealed partial class RouteDialer(
             var (url, address) = (dial.Url, dial.Address ?? await ChooseAsync(dial, stopping));
             LogDialing(logger, url.Address, address);
             var tls = settings.Now is { CallsWithTls: true } now ? now.RouteTls : null;
-            var transport = await connector.ConnectAsync(Kind, new IPEndPoint(address, url.Port), tls, url.Host, stopping);
+            var transport = await connector.ConnectAsync(Kind, new IPEndPoint(address, url.Port), tls, new TlsNames(url.Host), stopping);
             mesh.OnDialed(dial.Url, failure: null);
             return transport;
         }

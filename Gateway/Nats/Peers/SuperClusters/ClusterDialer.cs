@@ -60,7 +60,7 @@ internal sealed partial class ClusterDialer(RemoteCluster cluster, ClusterServic
         {
             var tls = settings.Now.FindClusterTls(cluster.Name);
             var server = await connector.PickAsync(url.Host, url.Port, stopping);
-            await using var transport = await connector.ConnectAsync(Kind, server, tls, cluster.TlsNameOf(url), stopping);
+            await using var transport = await connector.ConnectAsync(Kind, server, tls, cluster.TlsNamesOf(url), stopping);
             var info = await LogInAsync(new PeerHandshake(transport), url, isEncrypted: tls is not null, stopping);
             services.Mesh.OnDescribed(cluster, info);
             using var session = new ClusterSession(transport, info, services, cluster, login: null);

@@ -1,6 +1,6 @@
-using System.Net;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
@@ -82,8 +82,6 @@ internal sealed class RemoteCluster(string name)
         Discovered = [.. named.Concat(areAll && named.Count > 0 ? [] : Discovered).Distinct().Take(MaxServers)];
     }
 
-    /// <summary>The name that a certificate must have. Servers are discovered by their addresses, but have certificates for the configured name.</summary>
-    public string TlsNameOf(RouteUrl url) => Configured is { Urls: var urls } && !urls.Contains(url) && IPAddress.TryParse(url.Host, out _)
-        ? urls.FirstOrDefault(static known => !IPAddress.TryParse(known.Host, out _))?.Host ?? url.Host
-        : url.Host;
+    public TlsNames TlsNamesOf(RouteUrl url) =>
+        Configured is { Urls: var urls } && !urls.Contains(url) ? TlsNames.OfDiscovered(url.Host, urls.Select(static known => known.Host)) : new(url.Host);
 }

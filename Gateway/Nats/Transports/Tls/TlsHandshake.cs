@@ -115,17 +115,20 @@ public sealed class TlsHandshake
 
     /// <summary>Options for a handshake that this side begins; the caller may change them.</summary>
     /// <param name="host">Name or address that the peer's certificate must be for; null to skip the host name check.</param>
-    public SslClientAuthenticationOptions Call(string? host) => new()
+    public SslClientAuthenticationOptions Call(string? host) => Call(new TlsNames(host));
+
+    /// <inheritdoc cref="Call(string)" path="/summary"/>
+    internal SslClientAuthenticationOptions Call(TlsNames names) => new()
     {
-        TargetHost = host ?? "",
+        TargetHost = names.Host ?? "",
         ClientCertificateContext = _own.FirstOrDefault(),
         EnabledSslProtocols = _options.Versions,
         AllowRenegotiation = false,
         CipherSuitesPolicy = MakeSuites(),
         CertificateChainPolicy = MakePolicy(),
-        RemoteCertificateValidationCallback = (_, certificate, chain, errors) => _options.SkipVerify || CertificateRules.Judge(host is null
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) => _options.SkipVerify || CertificateRules.Judge(names.Host is null
             ? _rules.RefuseCalled(certificate, chain, errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) ?? _rules.RefuseServer(certificate)
-            : _rules.RefuseCalled(certificate, chain, errors)),
+            : _rules.RefuseCalled(certificate, chain, names.IsForAddress(certificate) ? errors & ~SslPolicyErrors.RemoteCertificateNameMismatch : errors)),
     };
 
     /// <summary>
