@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage;

@@ -1,6 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
-using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Limits;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream.Consumers;

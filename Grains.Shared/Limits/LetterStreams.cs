@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 
-namespace Bayou.Grains.Interfaces.Streams;
+namespace Bayou.Grains.Shared.Limits;
 
 /// <summary>Says which streams take dead letters. The same rule holds when a consumer names a stream, and for each letter.</summary>
 public static class LetterStreams
