@@ -30,6 +30,7 @@ readonly LONG_PARTS=(
   "simulation  Simulation long_simulation"
   "mutants     Mutants"
   "worlds      long_worlds"
+  "fleet       long_fleet"
   "real-worlds Worlds"
   "protocols   Conformance"
   "clients     Mqtt NatsNet"
@@ -459,6 +460,8 @@ long_simulation() { check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" si
 
 long_worlds() { check "Worlds: fresh seeds" run_worlds --minutes 30 --shrink; }
 
+long_fleet() { check "Worlds: 200 trucks for a week" run_worlds --seeds 1 --only TruckFleet --trucks 200 --storm 604800; }
+
 # Once more with the store that other systems than Linux have.
 long_portable() { BAYOU_PORTABLE_DISK=1 run_suite Process -trait- Stage=long; }
 
@@ -474,6 +477,7 @@ long() {
   check "Every long test is in a part" parts_are_whole
   case "${1:-}" in
     simulation | mutants | worlds) check "Build" build "tests/${1^}" || finish ;; # These start no server.
+    fleet) check "Build" build tests/Worlds || finish ;;
     *)
       install_long
       check "Build" build Solution.sln || finish

@@ -17,6 +17,7 @@ jobs:
           - simulation
           - mutants
           - worlds
+          - fleet
           - real-worlds
           - protocols
           - clients

@@ -16,6 +16,10 @@ internal sealed record WorldRun(
     /// <summary>Several times what the busiest sound world needs.</summary>
     private const long MostEvents = 4_000_000;
 
+    /// <summary>A fleet may have so many more for each truck, and for each second that its hub runs.</summary>
+    private const long MostEventsOfTruck = 500_000;
+    private const long MostEventsOfHubSecond = 200;
+
     public TimeSpan Storm { get; init; }
 
     public TimeSpan VirtualTime { get; private init; }
@@ -80,11 +84,13 @@ internal sealed record WorldRun(
         stage.Found = (symptom, details) => world.Ledger.Report(symptom, details);
         using var bugs = new BugWatch(stage.Loop, (process, bug) =>
             world.Ledger.Report($"process: throws {bug.GetType().Name}", $"{process.Name}: {bug.Message}\n{Environment.StackTrace}"));
+        var trucks = world.Options.Trucks;
+        var mostEvents = MostEvents + (trucks == 0 ? 0 : (trucks * MostEventsOfTruck) + ((long)world.Storm.TotalSeconds * MostEventsOfHubSecond));
         try
         {
-            if (!stage.Run(world.RunAsync, MostEvents))
+            if (!stage.Run(world.RunAsync, mostEvents))
             {
-                world.Ledger.Report("world: never comes to rest", $"It is stopped after {MostEvents} events.");
+                world.Ledger.Report("world: never comes to rest", $"It is stopped after {mostEvents} events.");
             }
         }
         catch (Exception failure)
