@@ -247,9 +247,16 @@ internal static class ServerProcess
 
     /// <summary>A proposal or a call to another server may fail after its caller has given up waiting for it. That is no fault of the program.</summary>
     internal static LogLevel LevelOfUnobserved(AggregateException failure) => failure.Flatten().InnerExceptions.All(
-        static exception => exception.IsFailedCall())
+        static exception => exception.IsFailedCall() || IsEndOfOrleans(exception))
         ? LogLevel.Debug
         : LogLevel.Error;
+
+    /// <summary>
+    /// When a container of Orleans is disposed of, as after a takeover, Orleans puts this exception into tasks that nothing awaits. It was never thrown, so it
+    /// has no stack.
+    /// </summary>
+    private static bool IsEndOfOrleans(Exception exception) =>
+        exception is ObjectDisposedException { ObjectName: "This instance has been disposed", StackTrace: null };
 
     /// <summary>Whether a start ended because of the rest of the cluster, and not of this server.</summary>
     private static bool IsOutOfReach(Exception exception) => exception.GetBaseException() is ReplicaUnavailableException;

@@ -39,6 +39,12 @@ internal static class Client
         }
 
         client.Unsubscribe(inbox);
+        if (Site.LeavesPullsOpen && messages.Count < count)
+        {
+            // This makes nats-server drop a pull that it has left open. If 2.9 meets one with a nak's message in hand, it sends its last message in its place.
+            await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
+        }
+
         return messages;
 
         // nats-server before 2.11 leaves such a pull unanswered if it has counted deleted messages as pending. Its answers come after any delivery.

@@ -181,7 +181,9 @@ public sealed class HistoryTests
         {
             await using var server = started;
             await using var client = await NatsConnection.ConnectAsync(site.Port);
-            return await history.ObserveAsync(client);
+            var seen = await history.ObserveAsync(client);
+            Assert.DoesNotContain("Unobserved exception", server.Log, StringComparison.Ordinal);
+            return seen;
         }
     }
 }

@@ -1,7 +1,12 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
+using Bayou.Hosting.Silos;
 using Bayou.Replication;
 using Bayou.Silo;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Storage;
 using Xunit;
 
 namespace Bayou.Unit.Silo;
@@ -16,4 +21,28 @@ public sealed class UnobservedFailureTests
     [Fact]
     public void FaultBesideThem_IsAnError() =>
         Assert.Equal(LogLevel.Error, ServerProcess.LevelOfUnobserved(new(new TimeoutException(), new InvalidOperationException())));
+
+    /// <summary>Other tests may leave failures too, so this one only looks for its own.</summary>
+    [Fact]
+    public void TasksThatOrleansLeavesAfterATakeover_AreNoErrors()
+    {
+        var left = new ConcurrentQueue<AggregateException>();
+        EventHandler<UnobservedTaskExceptionEventArgs> note = (_, failed) => left.Enqueue(failed.Exception);
+        TaskScheduler.UnobservedTaskException += note;
+        UseSerializers();
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        TaskScheduler.UnobservedTaskException -= note;
+
+        Assert.Contains(
+            left, static failure => failure.InnerException is ObjectDisposedException && ServerProcess.LevelOfUnobserved(failure) == LogLevel.Debug);
+        Assert.Equal(LogLevel.Error, ServerProcess.LevelOfUnobserved(new(new ObjectDisposedException("store"))));
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void UseSerializers()
+    {
+        using var serializers = SiloContainer.BuildSerializers();
+        serializers.GetRequiredService<IGrainStorageSerializer>();
+    }
 }
