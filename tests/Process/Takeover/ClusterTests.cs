@@ -10,9 +10,9 @@ namespace Bayou.ProcessTests.Takeover;
 [Trait("Stage", "long")]
 public sealed class ClusterTests : IAsyncDisposable
 {
-    private readonly int[] _routePorts = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
-    private readonly Site[] _sites = [new(), new(), new()];
-    private readonly List<ServerProcess> _started = [];
+    private readonly Fleet _fleet = new(3);
+
+    private Site[] Sites => _fleet.Sites;
 
     [Theory]
     [InlineData(false, "")]
@@ -23,26 +23,26 @@ public sealed class ClusterTests : IAsyncDisposable
         var history = new RandomHistory(TestSeed.Value, encryption.Length > 0, replicas: 3);
         var nats = await StartNatsServersAsync();
         List<string> streams;
-        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        await using (var client = await NatsConnection.ConnectAsync(Sites[0].Port))
         {
             await history.RunAsync(client, steps: 500);
             streams = await RandomHistory.ObserveStreamsAsync(client);
         }
 
         await Task.WhenAll(nats.Select(server => isKilled ? server.KillAsync() : server.InterruptAsync()));
-        var files = _sites.SelectMany(static site => site.ListNatsFiles()).ToList();
-        var bayous = await Task.WhenAll(_sites.Select(site => KeepAsync(site.StartBayouAsync())));
+        var files = Sites.SelectMany(static site => site.ListNatsFiles()).ToList();
+        var bayous = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(site.StartBayouAsync())));
         List<string> ofBayou;
-        await using (var client = await NatsConnection.ConnectAsync(_sites[2].Port))
+        await using (var client = await NatsConnection.ConnectAsync(Sites[2].Port))
         {
             await UntilReplicatedAsync(client);
             ofBayou = await history.ObserveAsync(client);
         }
 
         await Task.WhenAll(bayous.Select(static server => server.KillAsync()));
-        Assert.Equal(files, _sites.SelectMany(static site => site.ListNatsFiles()));
+        Assert.Equal(files, Sites.SelectMany(static site => site.ListNatsFiles()));
         await StartNatsServersAsync();
-        await using var again = await NatsConnection.ConnectAsync(_sites[0].Port);
+        await using var again = await NatsConnection.ConnectAsync(Sites[0].Port);
         await UntilReplicatedAsync(again);
         HistoryTests.AssertSame([.. streams, .. await history.ObserveConsumersAsync(again)], ofBayou, TestSeed.Value);
     }
@@ -52,13 +52,13 @@ public sealed class ClusterTests : IAsyncDisposable
     {
         Configure();
         var nats = await StartNatsServersAsync();
-        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        await using (var client = await NatsConnection.ConnectAsync(Sites[0].Port))
         {
             await FillOneOnEachAsync(client);
         }
 
         await Task.WhenAll(nats.Select(static server => server.InterruptAsync()));
-        var bayous = await Task.WhenAll(_sites.Select(site => KeepAsync(Task.FromResult(site.BeginBayou()))));
+        var bayous = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(Task.FromResult(site.BeginBayou()))));
         var freezing = Array.ConvertAll(bayous, FreezeBeforeItJoinsAsync);
         var reader = await await Task.WhenAny(bayous.Select(static async server =>
         {
@@ -71,14 +71,14 @@ public sealed class ClusterTests : IAsyncDisposable
         lenders[0].Thaw();
         await lenders[0].WaitForLogAsync("Waiting for a peer that belongs to cluster");
         await lenders[0].KillAsync();
-        lenders[0] = await KeepAsync(Task.FromResult(ServerProcess.Begin(lenders[0].Launch)));
+        lenders[0] = await _fleet.KeepAsync(Task.FromResult(ServerProcess.Begin(lenders[0].Launch)));
         lenders[1].Thaw();
         await Task.WhenAll(lenders.Select(static server => server.WaitForLogAsync("Waiting for a peer that belongs to cluster")));
 
-        await KeepAsync(reader.StartAgainAsync());
+        await _fleet.KeepAsync(reader.StartAgainAsync());
         await Task.WhenAll(lenders.Select(static server => server.ReadyAsync()));
         await using var later = await NatsConnection.ConnectAsync(lenders[0].Port);
-        for (var server = 0; server < _sites.Length; server++)
+        for (var server = 0; server < Sites.Length; server++)
         {
             await Client.UntilAsync(async () => await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}") is { } info
                 && info.TryGetProperty("cluster", out var cluster) && cluster.TryGetProperty("leader", out var leader) && leader.ValueEquals($"n{server}")
@@ -98,7 +98,7 @@ public sealed class ClusterTests : IAsyncDisposable
     {
         Configure();
         var nats = await StartNatsServersAsync();
-        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        await using (var client = await NatsConnection.ConnectAsync(Sites[0].Port))
         {
             await client.CreateStreamAsync("ORDERS", ""","num_replicas":3""");
             await client.CreateStreamAsync("GONE", ""","num_replicas":3""");
@@ -115,38 +115,30 @@ public sealed class ClusterTests : IAsyncDisposable
         await Task.WhenAll(nats[..2].Select(static server => server.KillAsync()));
 
         // By hand, with the directories of all servers.
-        var whole = await ImportProcess.RunAsync(key: null, [.. _sites.SelectMany(static site => (string[])["--from", site.Store]), "--dry-run"]);
+        var whole = await ImportProcess.RunAsync(key: null, [.. Sites.SelectMany(static site => (string[])["--from", site.Store]), "--dry-run"]);
         Assert.Contains("Stream $G > ON1: 1 messages", whole.Output, StringComparison.Ordinal);
-        var part = await ImportProcess.RunAsync(key: null, ["--from", _sites[0].Store, "--dry-run"]);
+        var part = await ImportProcess.RunAsync(key: null, ["--from", Sites[0].Store, "--dry-run"]);
         Assert.Equal((0, 1), (whole.ExitCode, part.ExitCode));
         Assert.Contains("has been in a cluster", part.Output, StringComparison.Ordinal);
 
-        var first = await KeepAsync(Task.FromResult(_sites[0].BeginBayou()));
+        var first = await _fleet.KeepAsync(Task.FromResult(Sites[0].BeginBayou()));
         await first.WaitForLogAsync("for n2 and n1 to start as Bayou; here are n0");
         Configure(more: "bayou { takeover { without: [ n1 ] } }");
-        var third = await KeepAsync(_sites[2].StartBayouAsync());
+        var third = await _fleet.KeepAsync(Sites[2].StartBayouAsync());
         await first.ReadyAsync();
         Assert.Contains("Stream $G > GONE in ", first.Log + third.Log, StringComparison.Ordinal);
         Assert.Contains("Stream $G > CACHE: created empty", first.Log + third.Log, StringComparison.Ordinal);
 
         // The server that was left out joins when it comes after all.
-        await KeepAsync(_sites[1].StartBayouAsync());
-        await using var late = await NatsConnection.ConnectAsync(_sites[1].Port);
+        await _fleet.KeepAsync(Sites[1].StartBayouAsync());
+        await using var late = await NatsConnection.ConnectAsync(Sites[1].Port);
         var streams = (await late.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams").EnumerateArray();
         Assert.Equal(
             ["CACHE 0", "ON0 1", "ON1 0", "ON2 1", "ORDERS 2"],
             streams.Select(static stream => $"{stream.GetProperty("config").GetProperty("name")} {stream.GetProperty("state").Number("messages")}"));
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var server in _started)
-        {
-            await server.DisposeAsync();
-        }
-
-        Array.ForEach(_sites, static site => site.Dispose());
-    }
+    public ValueTask DisposeAsync() => _fleet.DisposeAsync();
 
     /// <summary>Waits until each stream and consumer has a leader, and two other replicas that are current.</summary>
     private static async Task UntilReplicatedAsync(NatsConnection client)
@@ -165,7 +157,7 @@ public sealed class ClusterTests : IAsyncDisposable
 
     private async Task FillOneOnEachAsync(NatsConnection client)
     {
-        for (var server = 0; server < _sites.Length; server++)
+        for (var server = 0; server < Sites.Length; server++)
         {
             await client.CreateStreamAsync($"ON{server}", $$""","placement":{"tags":["n{{server}}"]}""");
             await client.StoreAsync($"ON{server}.a", "only here");
@@ -174,13 +166,11 @@ public sealed class ClusterTests : IAsyncDisposable
 
     private void Configure(string jetStream = "", string more = "")
     {
-        var routes = string.Join(", ", _routePorts.Select(static port => $"\"nats://127.0.0.1:{port}\""));
-        foreach (var (place, site) in _sites.Index())
+        foreach (var (place, site) in Sites.Index())
         {
             site.Configure(jetStream, $$"""
-                server_name: n{{place}}
+                {{_fleet.Member(place, "here", ..)}}
                 server_tags: [ n{{place}} ]
-                cluster { name: here, listen: "127.0.0.1:{{_routePorts[place]}}", routes: [ {{routes}} ] }
                 {{more}}
                 """);
         }
@@ -188,24 +178,13 @@ public sealed class ClusterTests : IAsyncDisposable
 
     private async Task<ServerProcess[]> StartNatsServersAsync()
     {
-        var servers = await Task.WhenAll(_sites.Select(site => KeepAsync(site.StartNatsServerAsync())));
-        await using var client = await NatsConnection.ConnectAsync(_sites[0].Port);
+        var servers = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(site.StartNatsServerAsync())));
+        await using var client = await NatsConnection.ConnectAsync(Sites[0].Port);
 
         // Only a cluster that knows all its servers makes a stream with three replicas.
         var probe = JsonSerializer.Serialize(new { name = "PROBE", num_replicas = 3 });
         await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.PROBE", probe))?.TryGetProperty("error", out _) == false);
         await DeleteAsync(client, "PROBE");
         return servers;
-    }
-
-    private async Task<ServerProcess> KeepAsync(Task<ServerProcess> starting)
-    {
-        var server = await starting;
-        lock (_started)
-        {
-            _started.Add(server);
-        }
-
-        return server;
     }
 }
