@@ -55,7 +55,7 @@ internal static class ServerProcess
         var source = new ConfigSource(options, files, reload);
         options = options with { Gateway = files.Apply(options.Gateway, out var tooFew) };
         ISiloStore? store;
-        using var place = options.Role == ServerRole.Gateway ? null : StoreLocation.Of(options, files, PostgresDriver.Instance);
+        using var place = options.Role == ServerRole.Gateway ? null : StoreLocation.Of(options, files, PostgresDriver.Instance, loaded.MayDeferStore);
         try
         {
             if (place is null)

@@ -240,7 +240,7 @@ public sealed partial class SiloStore : ISiloStore
             var guarded = new GuardedDisk(disk, fail);
             disk.Watch(guarded.Fail);
 #pragma warning disable RS0030 // The default of an argument.
-            return new SiloStore(guarded, options, policy, log ?? (_ => { }), time ?? TimeProvider.System);
+            return new SiloStore(guarded, options, policy, log ?? (_ => { }), time ?? TimeProvider.System) { _deferred = disk as DeferredDisk };
 #pragma warning restore RS0030
         }
         catch

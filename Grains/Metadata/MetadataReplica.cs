@@ -393,6 +393,13 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         }
     }
 
-    private async Task<MetadataResult> ProposeAsync(MetadataCommand command) =>
-        MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, WithZones(command).ToByteArray(), EncodeResult));
+    private async Task<MetadataResult> ProposeAsync(MetadataCommand command)
+    {
+        if (DeferredStore.NeedsDisk(command) && !await _services.TryMaterializeAsync())
+        {
+            throw new ReplicaUnavailableException("The server cannot make its data directory.") { Reason = ReplicaUnavailability.DiskNearlyFull };
+        }
+
+        return MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, WithZones(command).ToByteArray(), EncodeResult));
+    }
 }

@@ -2,6 +2,7 @@ using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
@@ -19,6 +20,7 @@ namespace Bayou.Grains.Sessions;
 public sealed partial class ClientGrain(
     [PersistentState(SessionState.Name, MetadataGrainStorage.SessionProviderName)] IPersistentState<SessionState> session,
     IGrainFactory grains,
+    ReplicaHost host,
     WildcardChannels channels,
     WildcardDurables durables,
     GatewayDirectory gateways,
@@ -69,6 +71,12 @@ public sealed partial class ClientGrain(
 
     public async Task<ConnectResult> ConnectAsync(ConnectRequest request)
     {
+        // Before the state changes here, so that a client that asks again does not find a session that was never stored.
+        if (!await host.Services.TryMaterializeAsync())
+        {
+            return new ConnectResult(default, DeferredStore.Refusal);
+        }
+
         await _changing.WaitAsync();
         try
         {

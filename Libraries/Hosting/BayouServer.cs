@@ -68,7 +68,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
         _loaded = StoreChoice.Settle(_loaded);
         _options = _loaded.Options ?? _options;
-        _place = StoreLocation.Of(_options, files, DriverIn(_features));
+        _place = StoreLocation.Of(_options, files, DriverIn(_features), _loaded.MayDeferStore);
         if (StoreTakeover.FindDue(_options, _place.Notes.Add) is { } found)
         {
             var takeover = new StoreTakeover(_options, TakeoverLog.To(_logging.CreateLogger(ServerHost.LogCategory)));

@@ -132,7 +132,8 @@ internal sealed class DiskSpace
         }
     }
 
-    private void Look()
+    /// <summary>Checks the free space now.</summary>
+    public void Look()
     {
         if (_threshold == 0)
         {

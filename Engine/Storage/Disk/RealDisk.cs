@@ -84,6 +84,18 @@ public sealed class RealDisk : IDisk
         Calls.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(target))!);
     }
 
+    /// <summary>The size of the disk that a directory is on, or would be on if it were made.</summary>
+    public static long CapacityAt(string path)
+    {
+        var directory = new DirectoryInfo(path);
+        while (directory is { Exists: false, Parent: { } parent })
+        {
+            directory = parent;
+        }
+
+        return Calls.Measure(directory.FullName).CapacityBytes;
+    }
+
     /// <summary>Makes the names in a directory outside any store durable.</summary>
     public static void SyncFolder(string path) => Calls.SyncDirectory(Path.GetFullPath(path));
 

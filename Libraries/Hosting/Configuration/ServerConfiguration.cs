@@ -132,6 +132,9 @@ internal static class ServerConfiguration
             Warnings = warnings,
             Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment),
             FormerDirectory = hasFiles && formerDirectory is not null && environment.HasDirectory(formerDirectory) ? formerDirectory : null,
+
+            // A server with an uplink serves nothing but streaming clients, and a key is stored at the start.
+            MayDeferStore = AsksForNoStore(options, report) && options is { Gateway.Uplink.IsUsed: false, Streaming.EncryptionKey: "" },
         };
     }
 
@@ -170,17 +173,22 @@ internal static class ServerConfiguration
         return options with { Gateway = options.Gateway with { Mqtt = new() } };
     }
 
-    /// <summary>A server for core NATS alone stores no messages, so it needs no directory. One that the configuration names is used all the same.</summary>
-    private static ServerOptions WithoutUnusedDirectory(ServerOptions options, ConfigReport report)
+    /// <summary>Whether the server has the default directory only because nothing else was said, and no part that is sure to store something.</summary>
+    private static bool AsksForNoStore(ServerOptions options, ConfigReport report)
     {
         // In a file without a streaming block the streaming keys stand at the top.
         string[] keys = ["streaming.dir", "dir", "streaming.store", "store"];
-        var isUnused = options is { ServesStreaming: false, Role: ServerRole.Server, Peers: null, Gateway.JetStream.IsEnabled: false }
+        return options is { Role: ServerRole.Server, Peers: null, Gateway.JetStream.IsEnabled: false }
             && options.Streaming is { Store: StoreKind.File, FaultToleranceGroup: "", IsPartitioned: false, Mirror: null }
             && options.Streaming.Directory == new StreamingOptions().Directory
             && Array.TrueForAll(keys, key => report.LocationOf(key) == Language.SourceLocation.None);
-        return isUnused ? options with { Streaming = options.Streaming with { Store = StoreKind.Memory } } : options;
     }
+
+    /// <summary>A server for core NATS alone stores no messages, so it needs no directory. One that the configuration names is used all the same.</summary>
+    private static ServerOptions WithoutUnusedDirectory(ServerOptions options, ConfigReport report) =>
+        !options.ServesStreaming && AsksForNoStore(options, report)
+            ? options with { Streaming = options.Streaming with { Store = StoreKind.Memory } }
+            : options;
 
     /// <summary>Lets the routes form one JetStream cluster, unless the streaming side is clustered, partitioned or in a fault tolerance group.</summary>
     private static ServerOptions ClusterByRoutes(ServerOptions options, ConfigReport report)
@@ -365,6 +373,9 @@ internal sealed record LoadResult
 
     /// <summary>Another directory that exists, and in which a released server with this configuration may have kept its store; null for none.</summary>
     public string? FormerDirectory { get; init; }
+
+    /// <summary>Whether a new data directory is made only for the first session or channel.</summary>
+    public bool MayDeferStore { get; init; }
 
     /// <summary>The signal to send to another process (<c>-signal</c>); null where this process is to do something itself.</summary>
     public string? Signal { get; init; }

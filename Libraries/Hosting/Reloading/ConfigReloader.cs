@@ -4,6 +4,7 @@ using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Bayou.Records.Network;
+using Bayou.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Reloading;
@@ -12,8 +13,8 @@ namespace Bayou.Hosting.Reloading;
 /// Reads the configuration again while the server runs, and applies the changes that can be reloaded. A faulty configuration is logged and changes nothing.
 /// </summary>
 internal sealed class ConfigReloader(
-    ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, INetwork network, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
-    : IConfigurationReload
+    ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, INetwork network, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers,
+    ISiloStore? store = null) : IConfigurationReload
 {
     private readonly Lock _gate = new();
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
@@ -100,9 +101,9 @@ internal sealed class ConfigReloader(
             return Refuse($"config reload not supported for {reason} on this server");
         }
 
-        // The store stays where it is, even if the block that named its directory has come or gone.
+        // The store stays where it is, even if the block that named its directory has come or gone. One that is not made yet is nowhere.
         ServerLog.Restarting(_logger, reason);
-        restart(next.Streaming.Directory == _options.Streaming.Directory ? [] : ["-dir", _options.Streaming.Directory]);
+        restart(next.Streaming.Directory == _options.Streaming.Directory || store?.Files is { IsDeferred: true } ? [] : ["-dir", _options.Streaming.Directory]);
         return null;
     }
 

@@ -15,13 +15,16 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     private HashSet<string>? _before;
     private bool _hadDirectory;
 
+    /// <inheritdoc cref="LoadResult.MayDeferStore"/>
+    public bool MayDefer { get; init; }
+
     /// <summary>The other servers of a fault tolerance group wait for this very store.</summary>
     public override bool HasNewStore => _before is not null && options.Streaming.FaultToleranceGroup.Length == 0;
 
     public override Task<ISiloStore> OpenAsync(Action<Exception> fail)
     {
         var isInMemory = options.Streaming.Store == StoreKind.Memory;
-        var store = Open(isInMemory ? new MemoryDisk() : OpenDisk(), new StorageOptions(), fail, TimeProvider.System);
+        var store = Open(isInMemory ? new MemoryDisk() : DeferDisk() ?? (IDisk)OpenDisk(), new StorageOptions(), fail, TimeProvider.System);
         if (!isInMemory && options.Streaming.Directory == options.Gateway.JetStream.StoreDirectory)
         {
             NoteChoice();
@@ -109,6 +112,18 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         {
             File.Delete(path);
         }
+    }
+
+    /// <summary>A disk that leaves the directory alone for now; null if the directory is needed at once, or anything is there that could be data.</summary>
+    private DeferredDisk? DeferDisk()
+    {
+        var directory = Path.GetFullPath(options.Streaming.Directory);
+        if (!MayDefer || (Directory.Exists(directory) ? Directory.EnumerateFileSystemEntries(directory).Any() : Path.Exists(directory)))
+        {
+            return null;
+        }
+
+        return new DeferredDisk(RealDisk.CapacityAt(directory), write => StagedStore.Create(directory, write, Notes.Add));
     }
 
     private RealDisk OpenDisk()

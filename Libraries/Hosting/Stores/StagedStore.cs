@@ -29,8 +29,13 @@ internal sealed class StagedStore : IImportTarget
     /// <summary>Locks the directory.</summary>
     /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
     public StagedStore(string directory)
+        : this(directory, log: null)
     {
-        (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory));
+    }
+
+    private StagedStore(string directory, Action<string>? log)
+    {
+        (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory, log: log));
         if (Exists(_directory))
         {
             _disk.Dispose();
@@ -57,6 +62,34 @@ internal sealed class StagedStore : IImportTarget
     /// <summary>Whether a directory has a store, or a complete one that has yet to move up.</summary>
     public static bool Exists(string directory) =>
         Directory.Exists(Path.Combine(directory, Filled)) || (Directory.Exists(directory) && Directory.EnumerateFiles(directory, IdentityFiles + "?").Any());
+
+    /// <summary>Makes a store of the files that <paramref name="write"/> writes and syncs, and returns its disk, which has the directory's lock.</summary>
+    /// <exception cref="IOException">The directory cannot be written, is in use, or has a store.</exception>
+    public static RealDisk Create(string directory, Action<IDisk> write, Action<string> log)
+    {
+        var staged = new StagedStore(directory, log);
+        try
+        {
+            using (var folder = new RealDisk(staged.Folder))
+            {
+                write(folder);
+            }
+
+            // A message may be acknowledged a moment later, so the name of the directory must be durable too.
+            RealDisk.SyncFolder(Path.GetDirectoryName(staged._directory)!);
+            staged.MoveUp();
+            return staged._disk;
+        }
+        catch
+        {
+            using (staged._disk)
+            {
+                staged.Discard();
+            }
+
+            throw;
+        }
+    }
 
     /// <summary>Moves a complete store up into its directory, if one is waiting. The caller has the directory's lock.</summary>
     public static void Finish(string directory, RealDisk disk)
@@ -106,8 +139,7 @@ internal sealed class StagedStore : IImportTarget
     {
         await _syncing;
         CloseStore();
-        RealDisk.MoveDirectory(Folder, Path.Combine(_directory, Filled));
-        Finish(_directory, _disk);
+        MoveUp();
     }
 
     public async ValueTask DisposeAsync()
@@ -126,6 +158,12 @@ internal sealed class StagedStore : IImportTarget
         {
             Directory.Delete(Folder, recursive: true);
         }
+    }
+
+    private void MoveUp()
+    {
+        RealDisk.MoveDirectory(Folder, Path.Combine(_directory, Filled));
+        Finish(_directory, _disk);
     }
 
     private void CloseStore()

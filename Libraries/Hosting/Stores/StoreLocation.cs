@@ -11,8 +11,8 @@ internal abstract class StoreLocation : IDisposable
     public OperatorNotes Notes { get; } = new();
 
     /// <summary>The place that the options ask for.</summary>
-    public static StoreLocation Of(ServerOptions options, FileBudget files, IDatabaseDriver? databases) =>
-        options.Streaming.Store == StoreKind.Sql ? databases!.PlaceOf(options) : new DirectoryLocation(options, files);
+    public static StoreLocation Of(ServerOptions options, FileBudget files, IDatabaseDriver? databases, bool mayDefer) =>
+        options.Streaming.Store == StoreKind.Sql ? databases!.PlaceOf(options) : new DirectoryLocation(options, files) { MayDefer = mayDefer };
 
     /// <summary>Opens the store.</summary>
     /// <param name="fail">Called at most once, when the store has failed. It must stop the process.</param>
