@@ -84,6 +84,9 @@ public sealed record ReaderCount
     /// <summary>Messages up to <see cref="LastSent"/> that are pending, are held for their keys, or wait for their dead letters.</summary>
     [Id(13)] public ulong Unfinished { get; init; }
 
+    /// <summary>Messages that were given up, and still block their keys or wait for their dead letters. Older servers leave it out.</summary>
+    [Id(14)] public ulong GivenUp { get; init; }
+
     /// <summary>Older servers leave <see cref="Unfinished"/> out, and count all of it as pending.</summary>
     public bool HasWork => Lag + Pending + Unfinished > 0;
 

@@ -114,7 +114,14 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
 
     private static ReaderCount[] CountReaders(ChannelReplica channel, ChannelStateMachine machine, long now) =>
     [
-        .. machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true }).Select(reader => new ReaderCount
+        .. machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true })
+            .Select(reader => CountReader(channel, machine, reader, now)),
+    ];
+
+    private static ReaderCount CountReader(ChannelReplica channel, ChannelStateMachine machine, SubscriptionState reader, long now)
+    {
+        var givenUp = CountGivenUp(reader);
+        return new ReaderCount
         {
             Number = reader.Number,
             Name = reader.DurableName,
@@ -125,12 +132,13 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             Filters = reader.Consumer is { Filters: [_, ..] filters } ? [.. filters] : [],
             LastSent = reader.LastSent,
             Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence) + CountHeld(reader),
-            Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + CountGivenUp(reader)),
+            Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + givenUp),
+            GivenUp = givenUp,
             Unfinished = reader.Pending.Count,
             FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
             IsPaused = reader.Consumer?.PausedUntil > now,
-        }),
-    ];
+        };
+    }
 
     /// <summary>In the log of a consumer with order by key, a pending message without a count of deliveries was never delivered.</summary>
     private static ulong CountHeld(SubscriptionState reader) =>

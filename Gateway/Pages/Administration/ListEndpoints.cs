@@ -12,6 +12,8 @@ internal sealed class ListEndpoints(
     {
         var all = (await channels.CountAsync()).Channels.Where(channel => query.Shows(ChannelKey.Parse(channel.Channel).Account)).ToList();
         var readers = all.SelectMany(static channel => channel.Readers).ToList();
+        var stuck = all.SelectMany(static channel => channel.Readers.Where(static reader => reader.GivenUp > 0)
+            .Select(reader => ConsumerOverview.Of(channel, reader))).ToList();
         return new SummaryReport
         {
             ClusterId = options.ClusterId,
@@ -24,6 +26,8 @@ internal sealed class ListEndpoints(
             Subscriptions = readers.Count(static reader => !reader.IsConsumer),
             StalledConsumers = readers.Count(static reader => reader is { IsConsumer: true, IsStalled: true }),
             StalledSubscriptions = readers.Count(static reader => reader is { IsConsumer: false, IsStalled: true }),
+            StuckConsumers = stuck.Count,
+            FirstStuck = stuck.MinBy(static row => $"{row.Stream} {row.Name}", StringComparer.Ordinal),
             Unavailable = all.Count(static channel => channel.Count is not { HasQuorum: true, IsStopped: false }),
             Absent = cluster.Absent,
         };

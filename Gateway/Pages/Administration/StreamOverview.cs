@@ -201,6 +201,12 @@ internal sealed record SummaryReport : Report
 
     public required int StalledSubscriptions { get; init; }
 
+    /// <summary>Consumers with given-up messages that block their keys or wait for their dead letters.</summary>
+    public required int StuckConsumers { get; init; }
+
+    /// <summary>The first of the stuck consumers by name; null without one.</summary>
+    public ConsumerOverview? FirstStuck { get; init; }
+
     /// <summary>Streams and channels without figures, without a majority, or stopped by a fault.</summary>
     public required int Unavailable { get; init; }
 

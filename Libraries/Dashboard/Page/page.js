@@ -14,7 +14,7 @@ import { regions, regionTroubles } from "./regions.js";
 import { alarm, servers, troubles } from "./servers.js";
 import { consumer, consumers, stream, streams } from "./streams.js";
 import { show, showBelow, showFacts } from "./table.js";
-import { number, plain, size } from "./text.js";
+import { number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
 const samples = 720;
@@ -69,10 +69,23 @@ function readCluster() {
   return cluster.answer;
 }
 
+// The link leads to the page that has the reason and the buttons for a repair.
+function stuckConsumer() {
+  const first = summary?.first_stuck;
+  if (!first) return [];
+  const others = summary.stuck_consumers > 1 ? ` and ${number(summary.stuck_consumers - 1)} more` : "";
+  return [Object.assign(document.createElement("a"), {
+    href: path("consumers", first.stream, first.name),
+    textContent: plain(`given-up messages block keys or wait for dead letters at consumer ${first.name} of ${first.stream}${others} (open it for the repair)`),
+  })];
+}
+
 // The line is changed only if it says something new, or a screen reader would read it out again.
 function say(state, failures) {
   const stalled = [[summary?.stalled_consumers, "consumer"], [summary?.stalled_subscriptions, "subscription"]].filter(([count]) => count > 0);
-  const problems = [...new Set([...state ? troubles(state, noun()) : [], ...superCluster ? regionTroubles(superCluster) : [], ...failures])];
+  const problems = [
+    ...stuckConsumer(), ...new Set([...state ? troubles(state, noun()) : [], ...superCluster ? regionTroubles(superCluster) : [], ...failures]),
+  ];
   const isWell = problems.length + stalled.length === 0;
   const well = state?.servers.length > 1 ? `${state.servers.length} servers, all well` : "all well";
   const parts = isWell ? [well] : [...stalled.map(([count, kind]) => Object.assign(document.createElement("a"), {
@@ -80,7 +93,7 @@ function say(state, failures) {
     textContent: `${number(count)} ${kind}${count > 1 ? "s are" : " is"} stalled`,
   })), ...problems];
   const line = document.createElement("p");
-  line.append(summary ? `${summary.cluster_id}: ` : "", ...parts.flatMap(part => [" · ", part]).slice(1));
+  line.append(summary && !hasOnlyStreams() ? `${summary.cluster_id}: ` : "", ...parts.flatMap(part => [" · ", part]).slice(1));
   if ($("health").textContent !== line.textContent) $("health").replaceChildren(...line.childNodes);
   $("health").className = isWell ? "" : "trouble";
 }
@@ -132,7 +145,7 @@ function open() {
     if (link.hash === `#${name}`) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
-  $("figures").hidden = name === "messages" || place.length > 0;
+  $("figures").hidden = !["streams", "channels"].includes(name) || place.length > 0;
   $("detail").hidden = $("history").hidden = $("diagnosis").hidden = $("stuck").hidden = $("held").hidden = $("dead").hidden = true;
   $("region-lines").hidden = true;
   $("caption").textContent = "";

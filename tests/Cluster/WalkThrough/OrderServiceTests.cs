@@ -53,6 +53,7 @@ public sealed class OrderServiceTests
 
         Assert.Matches("(?s)Key 7 waits for message 20, which was given up.*\n7 +20 ", await bayou.AdministerAsync(CommandOf("show")));
         Assert.Matches("(?s)orders.7.paid.*Deliveries: 3.*Reason: max_deliver.*CHF", await bayou.AdministerAsync(CommandOf("dead-letters")));
+        await bayou.WaitForPageAsync("/bayou/summary", static page => page.GetProperty("stuck_consumers").GetInt32() == 1);
         using var http = new HttpClient();
         var metrics = await http.GetStringAsync(new Uri(bayou.Monitoring, "/metrics/jetstream"), Cancellation);
         Assert.Matches("jetstream_consumer_blocked_key_seconds{.*key=\"7\",stream_seq=\"20\"}", metrics);

@@ -67,6 +67,20 @@ public sealed class StreamListTests
     }
 
     [Fact]
+    public async Task Summary_names_a_consumer_whose_given_up_messages_wait()
+    {
+        var waiting = new ReaderCount { Number = 3, Name = "shop", IsConsumer = true, Unfinished = 1, GivenUp = 1 };
+        var port = new AdministrationPort { Channels = new() { Counted = [Stream("ORDERS", 10, Late, waiting), Stream("MAIL", 10, waiting)] } };
+
+        var (_, summary) = await port.SendAsync("GET", "/bayou/summary");
+
+        var first = summary.GetProperty("first_stuck");
+        Assert.Equal(2, summary.GetProperty("stuck_consumers").GetInt32());
+        Assert.Equal(("MAIL", "shop"), (first.GetProperty("stream").GetString(), first.GetProperty("name").GetString()));
+        Assert.False((await _port.SendAsync("GET", "/bayou/summary")).Content.TryGetProperty("first_stuck", out _));
+    }
+
+    [Fact]
     public void History_has_the_newest_samples_of_each_stream_that_exists()
     {
         var time = new FakeTimeProvider();
