@@ -63,12 +63,18 @@ internal static class ServerConfiguration
         return LoadLayers(arguments, environment);
     }
 
-    /// <summary>A suggestion says all that is needed; other errors come after the usage.</summary>
-    private static string Explain(IReadOnlyList<string> args, IReadOnlyList<string> errors) =>
-        args[0] is not ['-', ..] && Language.Spelling.Nearest(args[0], HelpText.Commands.Select(static command => command.Name)) is { } meant
-            ? $"unknown command \"{args[0]}\"{Language.Spelling.Hint(meant)}\n"
-            : errors[0].EndsWith('?') ? errors[0] + "\n"
-            : $"{HelpText.Usage}\n{string.Join('\n', errors)}\n";
+    /// <summary>Each mistake gets one line, which ends with the nearest name or with the way to the usage.</summary>
+    private static string Explain(IReadOnlyList<string> args, IReadOnlyList<string> errors)
+    {
+        if (args[0] is ['-', ..])
+        {
+            return errors[0].EndsWith('?') ? errors[0] + "\n" : $"{string.Join('\n', errors)}; \"bayou --help\" lists the flags\n";
+        }
+
+        var meant = args[0] == "status" ? "cluster status" : Language.Spelling.Nearest(args[0], HelpText.Commands.Select(static command => command.Name));
+        var hint = meant is null ? "; \"bayou help\" lists the commands" : Language.Spelling.Hint(meant);
+        return $"unknown command \"{args[0]}\"{hint}\n";
+    }
 
     private static LoadResult LoadLayers(CommandLineArguments arguments, ConfigurationEnvironment environment)
     {

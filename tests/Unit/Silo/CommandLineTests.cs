@@ -184,7 +184,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public void BadFlags_AreAllReportedBehindTheUsage()
+    public void BadFlags_AreAllReportedWithoutTheUsage()
     {
         var result = LoadArguments("-zzz", "-D=maybe", "foo", "---p", "1", "-p");
 
@@ -197,10 +197,9 @@ public sealed class CommandLineTests
                 "unknown command or argument \"foo\"",
                 "unknown flag ---p",
                 "unknown command or argument \"1\"",
-                "-p needs an argument: -p <port>",
+                "-p needs an argument: -p <port>; \"bayou --help\" lists the flags",
             ],
-            result.ErrorOutput.TrimEnd().Split('\n').TakeLast(6));
-        Assert.StartsWith("\nUsage: bayou [options]", result.ErrorOutput, StringComparison.Ordinal);
+            result.ErrorOutput.TrimEnd().Split('\n'));
     }
 
     [Fact]

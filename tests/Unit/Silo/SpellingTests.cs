@@ -9,6 +9,9 @@ public sealed class SpellingTests
     [Theory]
     [InlineData("pbu orders hello", "unknown command \"pbu\"; did you mean pub?\n")]
     [InlineData("--versoin", "unknown flag --versoin; did you mean --version?\n")]
+    [InlineData("status", "unknown command \"status\"; did you mean cluster status?\n")]
+    [InlineData("frobnicate now", "unknown command \"frobnicate\"; \"bayou help\" lists the commands\n")]
+    [InlineData("-zzz", "unknown flag -zzz; \"bayou --help\" lists the flags\n")]
     public void CommandOrFlag_GetsOneLine(string arguments, string expected) => Assert.Equal(expected, LoadArguments(arguments.Split(' ')).ErrorOutput);
 
     [Theory]
