@@ -15,6 +15,8 @@ public sealed class Inbox
     /// <summary>The last delivery of each message for each filter that has an identifier, and under an empty text for the others.</summary>
     private readonly Dictionary<(Post Post, string Filter), (MqttConnection On, int Qos)> _copies = [];
 
+    private readonly List<(Post Post, Device Device)> _deliveriesWithQos2 = [];
+
     public Inbox(Fleet fleet, string name, bool isShared = false)
     {
         // The members of a group are not in step.
@@ -27,7 +29,12 @@ public sealed class Inbox
 
     public bool IsShared { get; }
 
+    /// <summary>Whether a NATS queue group has the share name.</summary>
+    public bool HasQueueGroup { get; set; }
+
     public List<Device> Devices { get; } = [];
+
+    public IEnumerable<Device> ReceiversWithQos2(Post post) => _deliveriesWithQos2.Where(one => one.Post == post).Select(static one => one.Device);
 
     /// <summary>Judges a delivery of a message that a subscription admits.</summary>
     public void Receive(Post post, MqttMessage delivery, Device device, MqttConnection connection)
@@ -50,6 +57,10 @@ public sealed class Inbox
 
         _copies[copy] = (connection, delivery.Qos);
         _arrivals[post] = (connection, _fleet.World.Now);
+        if (delivery.Qos == 2)
+        {
+            _deliveriesWithQos2.Add((post, device));
+        }
     }
 
     /// <summary>Takes the acks for stored that a device sent at once, on a connection that went on while nothing failed. MQTT confirms none.</summary>

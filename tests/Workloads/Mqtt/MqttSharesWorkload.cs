@@ -11,7 +11,14 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
 
     public override Task SetUpAsync()
     {
-        _groups.FindAll(_ => Random.Chance(0.2)).ForEach(static group => group.AddProgram());
+        // A message that may have gone to a queue group during a fault is excused, so most worlds have none.
+        if (Random.Chance(0.2))
+        {
+            var chosen = Random.Pick(_groups);
+            chosen.AddProgram();
+            _groups.ForEach(group => group.Inbox.HasQueueGroup = group.Filter.ShareName == chosen.Filter.ShareName);
+        }
+
         return base.SetUpAsync();
     }
 

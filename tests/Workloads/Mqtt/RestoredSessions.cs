@@ -53,7 +53,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             await World.WaitAsync(1);
         }
 
-        await World.EventuallyAsync(() => Task.FromResult(_twins.All(twin => twin.Value.IsSettled || HasNewest(twin.Key))));
+        await World.EventuallyAsync(() => Task.FromResult(_twins.All(twin => twin.Value.IsSettled || (!twin.Key.IsShared && HasNewest(twin.Key)))));
         _twins.Values.ToList().ForEach(static twin => twin.Close());
         _lines.ForEach(static line => line.Stop());
     }
@@ -64,12 +64,18 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
         var twin = _twins[inbox] = inbox.Owed.InBackup(backup, Promise.AtLeastOnce);
         foreach (var message in twin.Invited.ToList())
         {
-            // A loss at the original site is reported there. A message of a shared subscription may wait for a member that is not checked.
+            // A loss at the original site is reported there.
             var post = fleet[message];
-            if (!inbox.Owed.HasArrived(message) || inbox.IsShared || !_sure.Exists(sure => sure.Device.Inbox == inbox && Takes(sure, post.Topic)))
+            if (!inbox.Owed.HasArrived(message) || !_sure.Exists(sure => sure.Device.Inbox == inbox && Takes(sure, post.Topic))
+                || (inbox.IsShared && MayBeWithAnother(inbox, post)))
             {
                 twin.Excuse(message, "it need not have waited in a session that is checked");
             }
+        }
+
+        if (inbox.IsShared)
+        {
+            twin.Missing.ToList().ForEach(_ => fleet.Ledger.Count("mqtt: messages that a restored shared subscription owes"));
         }
 
         twin.Circumstance = message => message.SentAt <= backup.EndedAt ? null
@@ -77,6 +83,13 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
                 ? "published after the restore, before others that arrive"
                 : "published after the restore";
     }
+
+    /// <summary>
+    /// Whether a message of a shared subscription may have left it before the backup. A delivery of QoS 2 stays with its member, who may not be checked. Of a
+    /// message that was sent twice, the acknowledged copy may have gone to a queue group, and the other one may have been stored after the backup.
+    /// </summary>
+    private bool MayBeWithAnother(Inbox inbox, Post post) =>
+        (post.IsSentAgain && inbox.HasQueueGroup) || inbox.ReceiversWithQos2(post).Any(member => !_sure.Exists(sure => sure.Device == member));
 
     /// <summary>Whether the last new message that is owed has come, behind which no older one comes in a session.</summary>
     private bool HasNewest(Inbox inbox) => _newest.GetValueOrDefault(inbox) is not { } newest || _twins[inbox].HasArrived(newest);
