@@ -4,6 +4,7 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Shared.Calls;
@@ -59,7 +60,9 @@ public static class MqttServices
         var streams = new StreamServices(
             provider.GetRequiredService<IGrainFactory>(), provider.GetRequiredService<ChannelClient>(), provider.GetRequiredService<PublishBacklog>(),
             jetStream.Encryption, time, logger);
-        var accounts = new MqttAccounts(jetStream, streams, provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<ServerIdentity>().Id);
+        var accounts = new MqttAccounts(
+            jetStream, streams, provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<ServerIdentity>().Id,
+            new MqttFormats(jetStream, provider.GetService<RouteMesh>()));
         Measure(provider.GetRequiredService<IMeterFactory>(), () => accounts.All);
         return accounts;
     }

@@ -99,7 +99,8 @@ internal sealed partial class MqttConnection
         }
 
         _output.Hold();
-        var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail)
+        var writer = new SessionWriter(account.Stores.Sessions, key, account.Stores.TryRaiseLevelAsync);
+        var session = _session = new Session(stored, account.Stores, writer, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail)
         {
             MaxHiddenLag = Options.Mqtt.MaxWaiting,
         };

@@ -25,7 +25,7 @@ internal sealed partial class MqttConnection
         shareName is null || _storesShares != true ? shareName : SharedSubscription.GroupOf(filter);
 
     /// <summary>Called before shared subscriptions begin.</summary>
-    private async Task PrepareSharesAsync() => _storesShares ??= await _account!.Shares.TryRaiseLevelAsync();
+    private async Task PrepareSharesAsync() => _storesShares ??= await _account!.Stores.TryRaiseLevelAsync();
 
     /// <summary>Called after shared subscriptions have begun or ended, and the session is saved.</summary>
     private async Task UpdateSharesAsync(bool isResumed)

@@ -24,6 +24,8 @@ internal sealed partial class MqttConnection
     /// <summary>Limit on all filters of a session together. They are stored in one message, which every server reads.</summary>
     private const int MaxSessionFilterBytes = 8 << 20;
 
+    private readonly SubscriptionTable _subscriptions = new();
+
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
     {
         var record = (SubscriptionRecord)subscription.Options!;
@@ -81,32 +83,29 @@ internal sealed partial class MqttConnection
     {
         // The rights must not change before TakeRights can see what they have hidden.
         using var rights = client.RightsGate.EnterScope();
-        List<SessionSubscription> subscriptions = [];
         foreach (var record in stored.Subscriptions)
         {
             if (SessionSubscription.IsInboxFilter(record.Filter))
             {
-                subscriptions.Add(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
+                _subscriptions.Set(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
             }
             else if (Listen(record, out var subscription) is var refusal && refusal == ReasonCode.Success)
             {
-                subscriptions.Add(subscription!);
+                _subscriptions.Set(subscription!);
             }
             else if (TopicFilter.Parse(record.Filter) is { } filter)
             {
-                subscriptions.Add(new SessionSubscription(record with { Since = Math.Max(record.Since, stored.Position) }, filter) { Refusal = refusal });
+                _subscriptions.Set(new SessionSubscription(record with { Since = Math.Max(record.Since, stored.Position) }, filter) { Refusal = refusal });
             }
         }
 
-        _session!.Subscribe([.. subscriptions], end);
-        if (subscriptions.FindAll(static subscription => subscription is { IsHidden: false, Record.RetainedAfter: not null }) is [_, ..] unfinished)
+        _session!.Subscribe(_subscriptions, end);
+        if (Array.FindAll(_session.Subscriptions, static one => one is { IsHidden: false, Record.RetainedAfter: not null }) is [_, ..] unfinished)
         {
             _session.Pause();
             _session.Resume(unfinished, until: ulong.MaxValue, end);
         }
     }
-
-    private static int CountLevels(string filter) => filter.AsSpan().Count('/') + 1;
 
     private async Task SubscribeAsync(SubscribePacket packet)
     {
@@ -125,14 +124,11 @@ internal sealed partial class MqttConnection
         // Start reading the log before the core subscriptions begin, since they skip the messages that are in it.
         var readsLog = packet.Filters.Exists(static one => one.Qos > 0);
         var end = readsLog ? await _account!.Stores.Log.ReadEndAsync() : 0;
-        var all = new OrderedDictionary<string, SessionSubscription>(
-            session.Subscriptions.Select(static one => KeyValuePair.Create(one.Record.Filter, one)), StringComparer.Ordinal);
         List<SessionSubscription> wantRetained = [];
-        var (levels, bytes) = (all.Keys.Sum(CountLevels), all.Keys.Sum(static filter => Encoding.UTF8.GetByteCount(filter)));
         session.Pause();
         var results = packet.Filters.ConvertAll(requested =>
         {
-            var former = all.GetValueOrDefault(requested.Filter);
+            var former = _subscriptions.Find(requested.Filter);
             var reading = former is { LogPatterns.Length: > 0 } ? former.Record : null;
             var record = new SubscriptionRecord
             {
@@ -144,20 +140,19 @@ internal sealed partial class MqttConnection
                 Identifier = packet.Identifier,
                 Since = reading?.Since ?? end,
             };
-            if (former is null && all.Count >= Options.Mqtt.MaxSubscriptions)
+            if (former is null && _subscriptions.Count >= Options.Mqtt.MaxSubscriptions)
             {
                 CountLimit("mqtt.max_subscriptions");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
             }
 
-            if (former is null && levels > LevelsPerSubscription * Options.Mqtt.MaxSubscriptions)
+            if (former is null && _subscriptions.Levels > LevelsPerSubscription * Options.Mqtt.MaxSubscriptions)
             {
                 CountLimit("mqtt.session_levels");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session's filters have as many levels as mqtt.max_subscriptions allows");
             }
 
-            var addedBytes = former is null ? Encoding.UTF8.GetByteCount(record.Filter) : 0;
-            if (former is null && bytes + addedBytes > MaxSessionFilterBytes)
+            if (former is null && _subscriptions.Bytes + Encoding.UTF8.GetByteCount(record.Filter) > MaxSessionFilterBytes)
             {
                 CountLimit("mqtt.session_bytes");
                 return Refuse(record, ReasonCode.QuotaExceeded, $"the session's filters would have more than {MaxSessionFilterBytes} bytes");
@@ -168,14 +163,12 @@ internal sealed partial class MqttConnection
                 return refusal;
             }
 
-            all[record.Filter] = subscription!;
-            levels += former is null ? CountLevels(record.Filter) : 0;
-            bytes += addedBytes;
+            _subscriptions.Set(subscription!);
             if (subscription!.Filter.Group is not null)
             {
-                if (record.Qos > 0 && SessionSubscription.InboxOf(_key!, end) is var inbox)
+                if (record.Qos > 0 && SessionSubscription.InboxOf(_key!, end) is var inbox && _subscriptions.Find(inbox.Filter) is null)
                 {
-                    all.TryAdd(inbox.Filter, new SessionSubscription(inbox, TopicFilter.Parse(inbox.Filter)!));
+                    _subscriptions.Set(new SessionSubscription(inbox, TopicFilter.Parse(inbox.Filter)!));
                 }
             }
             else if (requested.RetainHandling == RetainHandling.Always || (requested.RetainHandling == RetainHandling.IfNew && former is null))
@@ -185,7 +178,7 @@ internal sealed partial class MqttConnection
 
             return (ReasonCode)record.Qos;
         });
-        session.Subscribe([.. all.Values], end);
+        session.Subscribe(_subscriptions, end);
         if (readsLog || session.IsPersistent)
         {
             await session.SaveAsync();
@@ -206,15 +199,15 @@ internal sealed partial class MqttConnection
     private async Task UnsubscribeAsync(UnsubscribePacket packet)
     {
         var session = _session!;
-        var (all, readLog) = (session.Subscriptions.ToList(), false);
+        var readLog = false;
         var results = packet.Filters.ConvertAll(filter =>
         {
-            if (all.Find(one => one.Record.Filter == filter && !one.IsInbox) is not { } subscription)
+            if (_subscriptions.Find(filter) is not { IsInbox: false } subscription)
             {
                 return ReasonCode.NoSubscriptionExisted;
             }
 
-            all.Remove(subscription);
+            _subscriptions.Remove(subscription);
             readLog |= subscription.Record.ReadsLog;
             foreach (var pattern in subscription.Filter.Patterns)
             {
@@ -226,7 +219,7 @@ internal sealed partial class MqttConnection
 
             return ReasonCode.Success;
         });
-        session.Subscribe([.. all], end: 0);
+        session.Subscribe(_subscriptions, end: 0);
         if (readLog || session.IsPersistent)
         {
             await session.SaveAsync();

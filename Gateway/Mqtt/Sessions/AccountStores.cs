@@ -40,8 +40,7 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
     public static byte[] CopySubjects => [.. SubjectRules.MqttCopyPrefix, (byte)'>'];
 
-    /// <summary>Says whether all servers know the headers of a fence. An older one would show them to devices as properties of the retained message.</summary>
-    public required Func<bool> AllKnowFences { private get; init; }
+    public required MqttFormats Formats { private get; init; }
 
     public Account Account { get; }
 
@@ -99,12 +98,13 @@ internal sealed class AccountStores : IInternalSubscriber
             Retained.Add(sender, subject, message, fence);
         }
 
-        if (served is not null)
+        if (isLogged && !served.IsEmpty)
         {
             // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
-            var ordinary = served.Where(static group => !ShareGroups.IsShare(group));
-            AddToLog(sender, subject, message with { Headers = ServedGroups.Add(message.Headers, ordinary) }, id);
-            Relay(dispatcher, subject, message, served);
+            var buffer = ArrayPool<byte>.Shared.Rent(ServedGroups.RoomFor(message.Headers));
+            AddToLog(sender, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: false, buffer) }, id);
+            Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: true, buffer) });
+            ArrayPool<byte>.Shared.Return(buffer);
         }
         else if (isLogged)
         {
@@ -116,7 +116,10 @@ internal sealed class AccountStores : IInternalSubscriber
     }
 
     /// <summary>Draws a <see cref="SessionRecord.Epoch"/>; 0 while no fence can be set.</summary>
-    public long NewEpoch() => AllKnowFences() && Retained.HasFences ? Chance.Random.NextInt64(1, long.MaxValue) : 0;
+    public long NewEpoch() => Formats.AllKnowFences() && Retained.HasFences ? Chance.Random.NextInt64(1, long.MaxValue) : 0;
+
+    /// <inheritdoc cref="MqttFormats.TryRaiseLevelAsync"/>
+    public Task<bool> TryRaiseLevelAsync() => Formats.TryRaiseLevelAsync(Account.Name);
 
     /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
     /// <param name="will">The will.</param>
@@ -191,7 +194,7 @@ internal sealed class AccountStores : IInternalSubscriber
             sender ?? Log.Stream.Server, NewRecord.Of(subject, replyTo: [], id, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload));
 
     /// <summary>Sends the copy for other logs, if another server has asked for it.</summary>
-    private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message, List<byte[]>? served = null)
+    private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message)
     {
         var prefix = SubjectRules.MqttCopyPrefix;
         var rented = ArrayPool<byte>.Shared.Rent(prefix.Length + subject.Length);
@@ -201,8 +204,7 @@ internal sealed class AccountStores : IInternalSubscriber
         if (dispatcher.Match(copy).Peers.Length > 0)
         {
             // The other system may store the copy as it is, so it too must not steer a stream.
-            var headers = served is null ? message.Headers : ServedGroups.Add(message.Headers, served);
-            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(headers, message.ReplyTo), message.Payload);
+            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload);
         }
 
         ArrayPool<byte>.Shared.Return(rented);

@@ -25,12 +25,12 @@ internal sealed partial class MqttAccount : IDisposable
     private volatile bool _isPrepared;
 
     public MqttAccount(
-        Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server, Func<bool> allKnowFences)
+        Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
     {
         (_api, _services, _prepare) = (api, services, new(MoveSessionsAsync));
-        Stores = new AccountStores(account, streams, services) { AllKnowFences = allKnowFences };
+        Stores = new AccountStores(account, streams, services) { Formats = formats };
         Owners = new SessionOwners(Stores, server);
-        Shares = new SharedSubscriptions(Stores, Owners, api, services.Logger);
+        Shares = new SharedSubscriptions(Stores, Owners, services.Logger);
         Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);
         _subscriptions =
         [

@@ -4,12 +4,11 @@ using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>The accounts in which MQTT is used. An account gets its streams with its first MQTT client, and costs nothing until then. Any thread.</summary>
-internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices services, CurrentSettings settings, string server)
+internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
 {
     /// <summary>How long a client waits for a server that is starting, and for new streams to be known there.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
@@ -37,7 +36,7 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
                 Close(account);
             }
 
-            return streams is null ? null : _open[account] = new MqttAccount(account, streams, api, services, settings, server, AllKnowFences);
+            return streams is null ? null : _open[account] = new MqttAccount(account, streams, api, services, settings, server, formats);
         }
     }
 
@@ -90,6 +89,4 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
             new[] { streams.Sessions, streams.Log, streams.Retained }.Select(stream => api.Streams.Account.ReachAsync(stream.Name, stream.Version, Timeout)));
         return true;
     }
-
-    private bool AllKnowFences() => jetStream.Catalog.IsKnownToAll(FormatLevels.FencedDevices);
 }

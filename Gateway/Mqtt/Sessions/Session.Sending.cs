@@ -111,21 +111,23 @@ internal sealed partial class Session : ILogReader
         _wake.Set();
     }
 
-    /// <summary>Replaces the subscriptions. <paramref name="end"/> is a recent end of the log if one of them begins to read it.</summary>
-    public void Subscribe(SessionSubscription[] subscriptions, ulong end)
+    /// <summary>Takes the changed subscriptions. <paramref name="end"/> is a recent end of the log if one of them begins to read it.</summary>
+    public void Subscribe(SubscriptionTable table, ulong end)
     {
+        var subscriptions = table.ToArray();
         lock (_gate)
         {
             Advance();
             _subscriptions = subscriptions;
-            foreach (var ended in _retainedReads.Keys.Except(subscriptions.Select(static one => one.Record.Filter), StringComparer.Ordinal).ToList())
+            foreach (var filter in _retainedReads.Keys.Where(filter => table.Find(filter) is null).ToList())
             {
-                _retainedReads.Remove(ended);
+                _retainedReads.Remove(filter);
             }
         }
 
-        MarksOrigin = Array.Exists(subscriptions, static subscription => subscription.Record.NoLocal);
-        _stores.Log.Set(this, PatternsOf(subscriptions), end);
+        MarksOrigin = table.HasNoLocal;
+        var (begun, ended) = table.TakePatternChanges();
+        _stores.Log.Change(this, begun, ended, end);
     }
 
     /// <summary>Takes a PUBACK, PUBREC or PUBCOMP. One for an unknown delivery changes nothing.</summary>
@@ -522,8 +524,11 @@ internal sealed partial class Session : ILogReader
             places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
         }
 
-        return Array.ConvertAll(
-            _subscriptions, one => one.Record with { RetainedAfter = one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null });
+        return Array.ConvertAll(_subscriptions, one =>
+        {
+            var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null;
+            return place == one.Record.RetainedAfter ? one.Record : one.Record with { RetainedAfter = place };
+        });
     }
 
     /// <summary>

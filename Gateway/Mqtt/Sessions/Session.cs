@@ -18,6 +18,7 @@ internal sealed partial class Session : IDisposable
 
     private readonly Lock _gate = new();
     private readonly AccountStores _stores;
+    private readonly SessionWriter _writer;
     private readonly ClientOutput _output;
     private readonly Action<Exception> _fail;
     private readonly SharedCall<bool> _save;
@@ -41,14 +42,15 @@ internal sealed partial class Session : IDisposable
 
     /// <param name="stored">The session, as this server has just claimed it.</param>
     /// <param name="stores">The stores of its account.</param>
+    /// <param name="writer">Writes its record.</param>
     /// <param name="output">The way to its client.</param>
     /// <param name="window">Most deliveries that the client has not completed.</param>
     /// <param name="fail">Ends the connection, because something that runs beside its read loop has failed.</param>
-    public Session(StoredSession stored, AccountStores stores, ClientOutput output, int window, Action<Exception> fail)
+    public Session(StoredSession stored, AccountStores stores, SessionWriter writer, ClientOutput output, int window, Action<Exception> fail)
     {
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
-        (IsPersistent, _epoch, _attempts) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []));
+        (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -230,7 +232,7 @@ internal sealed partial class Session : IDisposable
             record = !_hasLeft ? Snapshot() : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
         }
 
-        var version = await _stores.Sessions.TryWriteAsync(Key, Version, record);
+        var version = await _writer.TryWriteAsync(Version, record);
         Volatile.Write(ref _version, version ?? throw new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session"));
         return true;
     }

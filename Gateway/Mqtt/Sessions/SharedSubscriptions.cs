@@ -1,8 +1,6 @@
 using System.Text;
-using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -11,7 +9,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// The shared subscriptions of an account that have members at this server, and the notices by which servers tell each other of their changes. A notice
 /// only saves time, so it may be lost. Any thread.
 /// </summary>
-internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners owners, JetStreamApi api, ILogger logger) : IInternalSubscriber
+internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners owners, ILogger logger) : IInternalSubscriber
 {
     private const string Prefix = "$MQTT.server.shares.";
 
@@ -27,9 +25,6 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     public string Server => owners.Server;
 
     public bool IsReachable(string server) => server == Server || owners.IsReachable(server);
-
-    /// <summary>Raises the format level of stored shared subscriptions; false while a server of the cluster is older, or down.</summary>
-    public async Task<bool> TryRaiseLevelAsync() => await api.Streams.Account.RequireLevelAsync(FormatLevels.SharedSubscriptions) is null;
 
     /// <summary>Sets what is called for a connection once the level is raised; null for nothing.</summary>
     public void SetUpgrade(ISessionOwner connection, Func<Task>? upgrade)
@@ -98,7 +93,7 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
             upgrades = [.. _upgrades.Values];
         }
 
-        if (upgrades.Length > 0 && await TryRaiseLevelAsync())
+        if (upgrades.Length > 0 && await stores.TryRaiseLevelAsync())
         {
             await Task.WhenAll(upgrades.Select(static upgrade => upgrade()));
         }

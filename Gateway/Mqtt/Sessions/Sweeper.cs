@@ -36,6 +36,10 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     private readonly Dictionary<string, Entry> _sessions = new(StringComparer.Ordinal);
     private readonly PatternTree<Entry> _index = new();
+
+    /// <summary>The lists of filters in the stream of the sessions, by their subjects.</summary>
+    private readonly Dictionary<string, StoredList> _lists = new(StringComparer.Ordinal);
+
     private ulong _version;
 
     /// <summary>The end of the log and the version of the sessions at the last trim that left nothing to do.</summary>
@@ -60,10 +64,12 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var log = await stores.Log.Stream.InspectAsync(new StreamQuestion());
         await FollowSessionsAsync();
         await TendSessionsAsync();
-        if (++_sweepCount % RecountSweeps == 0 && await stores.Sessions.CountAsync() < _sessions.Count)
+        await RemoveListsAsync();
+        if (++_sweepCount % RecountSweeps == 0 && await stores.Sessions.CountAsync() < _sessions.Count + _lists.Count)
         {
             // An operator has deleted sessions, which leaves no change to follow.
             _sessions.Keys.ToList().ForEach(key => Forget(key));
+            _lists.Clear();
             (_version, _trimmed) = (0, default);
             await FollowSessionsAsync();
         }
@@ -84,7 +90,8 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         // Until a page has none behind it. A record that is replaced meanwhile moves to the end, so no fixed end would do.
         for (var hasMore = true; hasMore;)
         {
-            (var changes, _version, hasMore) = await stores.Sessions.ReadChangesAsync(_version);
+            (var changes, var lists, _version, hasMore) = await stores.Sessions.ReadChangesAsync(_version);
+            Array.ForEach(lists, list => _lists[list.Subject] = list);
             foreach (var session in changes)
             {
                 var former = Forget(session.Key);
@@ -95,6 +102,18 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 {
                     _ = owner.EndAsync(ReasonCode.SessionTakenOver);
                 }
+            }
+        }
+    }
+
+    /// <summary>A session is written whole when its connection ends, which leaves its lists behind.</summary>
+    private async Task RemoveListsAsync()
+    {
+        foreach (var list in _lists.Values.Where(list => _sessions.GetValueOrDefault(list.Key)?.Session.Record?.Server is null).ToList())
+        {
+            if (await stores.Sessions.TryRemoveAsync(list))
+            {
+                _lists.Remove(list.Subject);
             }
         }
     }

@@ -22,7 +22,7 @@ internal sealed class MessageLog
 {
     private readonly Lock _gate = new();
     private readonly PatternTree<ILogReader> _index = new();
-    private readonly Dictionary<ILogReader, string[]> _readers = [];
+    private readonly Dictionary<ILogReader, HashSet<string>> _readers = [];
     private readonly List<ILogReader> _found = [];
     private readonly SharedCall<ulong> _end;
     private bool _isFollowing;
@@ -45,26 +45,45 @@ internal sealed class MessageLog
     /// <summary>The last sequence, which includes all that was acknowledged before the call.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
 
-    /// <summary>Sets the patterns of a reader; none make it leave. It is offered the messages after <see cref="Position"/> as it is on return.</summary>
-    /// <param name="reader">The reader.</param>
-    /// <param name="patterns">All its patterns.</param>
-    /// <param name="end">A recent result of <see cref="ReadEndAsync"/>, from which the log is followed if it has no other reader.</param>
+    /// <summary>Replaces all patterns of a reader, as <see cref="Change"/> does with some.</summary>
     public void Set(ILogReader reader, string[] patterns, ulong end)
+    {
+        string[] former;
+        lock (_gate)
+        {
+            former = [.. _readers.GetValueOrDefault(reader) ?? []];
+        }
+
+        Change(reader, patterns, former, end);
+    }
+
+    /// <summary>Changes the patterns of a reader, which leaves with its last. It is offered the messages after <see cref="Position"/> as of return.</summary>
+    /// <param name="reader">The reader.</param>
+    /// <param name="begun">The patterns to add.</param>
+    /// <param name="ended">The patterns to remove before that.</param>
+    /// <param name="end">A recent result of <see cref="ReadEndAsync"/>, from which the log is followed if it has no other reader.</param>
+    public void Change(ILogReader reader, string[] begun, string[] ended, ulong end)
     {
         lock (_gate)
         {
-            if (_readers.Remove(reader, out var former))
+            var patterns = _readers.GetValueOrDefault(reader) ?? new(StringComparer.Ordinal);
+            foreach (var pattern in ended.Where(patterns.Remove))
             {
-                Array.ForEach(former, pattern => _index.Remove(pattern, reader));
+                _index.Remove(pattern, reader);
             }
 
-            if (patterns.Length == 0)
+            foreach (var pattern in begun.Where(patterns.Add))
             {
+                _index.Add(pattern, reader);
+            }
+
+            if (patterns.Count == 0)
+            {
+                _readers.Remove(reader);
                 return;
             }
 
             _readers[reader] = patterns;
-            Array.ForEach(patterns, pattern => _index.Add(pattern, reader));
             if (!_isFollowing)
             {
                 _isFollowing = true;

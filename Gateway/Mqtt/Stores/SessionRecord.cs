@@ -27,6 +27,9 @@ internal sealed record SessionRecord
 
     public SubscriptionRecord[] Subscriptions { get; init => field = value ?? []; } = [];
 
+    /// <summary>Set only in the stream. <see cref="SessionStore"/> hands out records with all their subscriptions.</summary>
+    public FilterList? List { get; init; }
+
     /// <summary>The creation time of the log to which all sequences belong.</summary>
     public long Log { get; init; }
 

@@ -14,13 +14,17 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// <param name="Record">Null if there is none.</param>
 internal readonly record struct StoredSession(string Key, ulong Version, SessionRecord? Record);
 
+/// <summary>A message with the subscriptions of a session, to which a <see cref="FilterList"/> refers or has referred.</summary>
+internal readonly record struct StoredList(string Subject, string Key, ulong Sequence);
+
 /// <summary>
-/// The sessions of an account, one message for each. Every write names the version that it replaces, so a server that has lost a session cannot change it.
-/// The stream itself removes a session that has expired. Any thread.
+/// The sessions of an account, one message for each, and the lists of filters of large ones. Every write names the version that it replaces, so a server that
+/// has lost a session cannot change it. The stream itself removes a session that has expired. Any thread.
 /// </summary>
 internal sealed partial class SessionStore(MqttStream stream, MqttStream log, MqttStream retained, TimeProvider time, ILogger logger)
 {
     private const string Prefix = "session.";
+    private const string ListPrefix = "filters.";
     private const int PageLength = 1024;
 
     /// <summary>The record of a session that has ended stays for two sweeps. A sweeper that has missed it keeps messages for that session.</summary>
@@ -40,6 +44,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
             ? (await CheckAsync(message)).Session
             : new StoredSession(key, 0, null);
 
+    /// <summary>Counts the sessions and the lists.</summary>
     public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
 
     /// <summary>Reads a page of the sessions after a key, in the order of their keys, which no change of a session disturbs.</summary>
@@ -51,7 +56,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     }
 
     /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions. Stores those that it puts back.</summary>
-    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
+    public async Task<(StoredSession[] Changes, StoredList[] Lists, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
     {
         var page = await stream.ScanAsync([], after, PageLength);
         var changes = new List<(StoredSession Session, bool IsPutBack)>();
@@ -61,7 +66,10 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         }
 
         await Task.WhenAll(changes.Where(static change => change.IsPutBack).Select(change => SavePutBackAsync(change.Session)));
-        return ([.. changes.Select(static change => change.Session)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
+        var lists = page.Messages.Where(static message => message.Subject.StartsWith(ListPrefix, StringComparison.Ordinal))
+            .Select(static message => new StoredList(message.Subject, message.Subject.Split('.')[1], message.Sequence));
+        var end = page.Messages is [.., var last] ? last.Sequence : after;
+        return ([.. changes.Select(static change => change.Session)], [.. lists], end, page.PendingCount > 0);
     }
 
     /// <summary>Replaces one version of a session, and returns the new one; null if that version is not the current one.</summary>
@@ -74,6 +82,61 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return stream.WriteAsync(
             Encoding.ASCII.GetBytes(Prefix + key), Encoding.ASCII.GetBytes(headers),
             JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord));
+    }
+
+    /// <summary>Stores the subscriptions of a record in one of the session's places, and returns their sequence; null if the version is not current.</summary>
+    public Task<ulong?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record)
+    {
+        var headers = string.Create(
+            CultureInfo.InvariantCulture,
+            $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\nNats-Expected-Last-Subject-Sequence-Subject: {Prefix}{key}\r\n\r\n");
+        var list = new SessionRecord { ClientId = record.ClientId, Subscriptions = record.Subscriptions };
+        return stream.WriteAsync(
+            Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{ListPrefix}{key}.{place}")), Encoding.ASCII.GetBytes(headers),
+            JsonSerializer.SerializeToUtf8Bytes(list, SessionJson.Default.SessionRecord));
+    }
+
+    /// <summary>Removes a list if its session is gone, or was written whole after it. No record can refer to it again then.</summary>
+    public async Task<bool> TryRemoveAsync(StoredList list)
+    {
+        var session = await stream.ReadAsync(new MessageQuery(Subject: Prefix + list.Key));
+        if (session is not null && (session.Sequence < list.Sequence || Decode(session).Record!.List is not null))
+        {
+            return false;
+        }
+
+        await stream.PurgeAsync(new StreamPurge(list.Subject, Before: list.Sequence + 1));
+        return true;
+    }
+
+    /// <summary>Decodes a session with all its subscriptions. If its list has been replaced meanwhile, the result is a later version.</summary>
+    private async ValueTask<(StoredSession Session, long Timestamp)> DecodeWholeAsync(StoredMessage message)
+    {
+        while (true)
+        {
+            var session = Decode(message);
+            if (session.Record is not { List: { } list } record)
+            {
+                return (session, message.Timestamp);
+            }
+
+            var listed = list.Sequence == 0 ? null : await stream.ReadAsync(new MessageQuery(list.Sequence));
+            if (listed is not null && listed.Subject.StartsWith($"{ListPrefix}{session.Key}.", StringComparison.Ordinal))
+            {
+                var subscriptions = list.Apply(Decode(listed).Record!.Subscriptions, record.Subscriptions);
+                return (session with { Record = record with { Subscriptions = subscriptions, List = null } }, message.Timestamp);
+            }
+
+            var newer = await stream.ReadAsync(new MessageQuery(Subject: message.Subject));
+            if (newer is null || newer.Sequence <= message.Sequence)
+            {
+                // An operator has deleted the list. A client that is told that it has no session subscribes again.
+                LogUnreadable(logger, message.Sequence, stream.Settings.Name, "its list of filters is missing");
+                return (session with { Record = new SessionRecord { ClientId = "" } }, message.Timestamp);
+            }
+
+            message = newer;
+        }
     }
 
     /// <summary>A message that is no session counts as one that has ended, so that it stops no sweep, and its client can replace it.</summary>
@@ -103,7 +166,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <summary>Decodes a session, and puts it back if it points beyond what a restore has left.</summary>
     private async ValueTask<(StoredSession Session, bool IsPutBack)> CheckAsync(StoredMessage message)
     {
-        var (session, isPutBack) = (Decode(message), false);
+        var ((session, timestamp), isPutBack) = (await DecodeWholeAsync(message), false);
         if (session.Record is not { } record || record.Log != log.Settings.Created || !default(SessionBounds).AreExceededBy(record))
         {
             return (session, false);
@@ -111,7 +174,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
 
         foreach (var known in _bounds ??= await SessionBounds.ReadAsync(stream, log, retained))
         {
-            var bounds = known.At(message.Timestamp);
+            var bounds = known.At(timestamp);
             if (session.Version <= bounds.Version && bounds.AreExceededBy(record))
             {
                 (record, isPutBack) = (bounds.PutBack(record), true);

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Routing;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Mqtt.Topics;
@@ -10,20 +11,29 @@ internal static class ServedGroups
 
     private static ReadOnlySpan<byte> Header => "Nmqtt-Served"u8;
 
+    /// <summary>The size of the buffer that <see cref="Add"/> needs.</summary>
+    public static int RoomFor(ReadOnlySpan<byte> headers) => headers.Length + Header.Length + MaxBytes + ":\r\n\r\n"u8.Length;
+
     /// <summary>Adds the header, if there are any groups.</summary>
-    public static ReadOnlySpan<byte> Add(ReadOnlySpan<byte> headers, IEnumerable<byte[]> groups)
+    /// <param name="headers">A block that has at least one header.</param>
+    /// <param name="groups">The names of the groups.</param>
+    /// <param name="withShares">Whether the groups of shared subscriptions are named too.</param>
+    /// <param name="buffer">Takes the new block.</param>
+    public static ReadOnlySpan<byte> Add(ReadOnlySpan<byte> headers, scoped ReadOnlySpan<byte[]> groups, bool withShares, Span<byte> buffer)
     {
-        List<byte> names = [];
+        // Only a message that a client publishes again with all its headers has this one already.
+        var lines = HeaderBlock.LinesOf(headers.IndexOf(Header) < 0 ? headers : HeaderBlock.Rewrite(headers, "", "Nmqtt-Served:"));
+        var start = Append(buffer, Append(buffer, Append(buffer, 0, lines), Header), ":"u8);
+        var end = start;
         foreach (var group in groups)
         {
-            if (names.Count + group.Length < MaxBytes)
+            if (end - start + group.Length < MaxBytes && (withShares || !ShareGroups.IsShare(group)))
             {
-                names.AddRange(group);
-                names.Add((byte)' ');
+                end = Append(buffer, Append(buffer, end, " "u8), group);
             }
         }
 
-        return names.Count == 0 ? headers : HeaderBlock.Rewrite(headers, HeaderBlock.Line(Header, names.ToArray().AsSpan(..^1)), "Nmqtt-Served:");
+        return end == start ? headers : buffer[..Append(buffer, end, "\r\n\r\n"u8)];
     }
 
     public static bool HasEither(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
@@ -38,5 +48,11 @@ internal static class ServedGroups
         }
 
         return false;
+    }
+
+    private static int Append(Span<byte> buffer, int length, ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(buffer[length..]);
+        return length + bytes.Length;
     }
 }

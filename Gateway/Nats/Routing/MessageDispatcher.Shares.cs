@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Bayou.Gateway.Routing;
 
@@ -8,16 +9,21 @@ internal sealed partial class MessageDispatcher
     /// <summary>The dispatcher that collects the served groups: this one, or the one whose mapped messages it dispatches. Null for none.</summary>
     private MessageDispatcher? _noting;
 
+    /// <summary>Used again for each message.</summary>
     private List<byte[]>? _served;
 
     /// <summary>Begins to note the queue groups that get the next message, where a shared subscription could send it a second time from a log.</summary>
-    public void BeginNotingGroups() => (_noting, _served) = (this, null);
-
-    /// <summary>Returns the names of these groups; null for none.</summary>
-    public List<byte[]>? EndNotingGroups()
+    public void BeginNotingGroups()
     {
-        (var served, _noting, _served) = (_served, null, null);
-        return served;
+        _noting = this;
+        _served?.Clear();
+    }
+
+    /// <summary>Returns the names of these groups, which are valid until the next <see cref="BeginNotingGroups"/>.</summary>
+    public ReadOnlySpan<byte[]> EndNotingGroups()
+    {
+        _noting = null;
+        return CollectionsMarshal.AsSpan(_served);
     }
 
     /// <summary>A shared subscription counts only if it gets the message in this cluster, and has members beyond it too.</summary>

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
@@ -75,6 +76,21 @@ public sealed class MessageAllocationTests : IDisposable
         _subscriber.Subscribe("a.b", "2", "q");
         Assert.Equal(0, Measure(Receive));
         Assert.Equal(2 * _sent, _subscriber.Outbound.DeliveredMessageCount);
+    }
+
+    [Fact]
+    public void MqttMessageToAQueueGroup_NamesTheGroupForTheLog_AndAllocatesNothing()
+    {
+        _subscriber.Subscribe("a.b", "2", "q");
+        var (dispatcher, buffer, named) = (_publisher.Connection.Dispatcher, new byte[ServedGroups.RoomFor(MqttHeaders.Plain(1))], 0);
+        Assert.Equal(0, Measure(() =>
+        {
+            dispatcher.BeginNotingGroups();
+            Publish();
+            var headers = ServedGroups.Add(MqttHeaders.Plain(1), dispatcher.EndNotingGroups(), withShares: false, buffer);
+            named += headers.SequenceEqual("NATS/1.0\r\nNmqtt-Pub:1\r\nNmqtt-Served: q\r\n\r\n"u8) ? 1 : 0;
+        }));
+        Assert.Equal(_sent, named);
     }
 
     public void Dispose()

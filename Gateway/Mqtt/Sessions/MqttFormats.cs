@@ -1,0 +1,31 @@
+using System.Text.Json;
+using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Grains.Interfaces;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// Says whether MQTT may store what earlier releases do not understand. A format level counts only the servers that have a store. But gateways read the
+/// sessions too, and an older one would take the messages out of the log that a shared subscription waits for. Any thread.
+/// </summary>
+/// <param name="jetStream">Knows the level.</param>
+/// <param name="routes">Null outside a cluster.</param>
+internal sealed class MqttFormats(JetStreamGateway jetStream, RouteMesh? routes)
+{
+    /// <summary>The first release that knows level 5.</summary>
+    private static readonly Version FirstRelease = new(0, 5);
+
+    private bool HasOlderPeer => routes is not null && Array.Exists(routes.Routes, static route => IsOlder(route.Remote?.Bayou));
+
+    /// <summary>Whether all servers know the headers of a fence. An older one would show them to devices as properties of the retained message.</summary>
+    public bool AllKnowFences() => jetStream.Catalog.IsKnownToAll(FormatLevels.FencedDevices) && !HasOlderPeer;
+
+    /// <summary>Raises the level of stored shared subscriptions and lists of filters; false while a server or gateway is older, or a server is down.</summary>
+    public async Task<bool> TryRaiseLevelAsync(string account) =>
+        !HasOlderPeer && await jetStream.Find(account).Streams.Account.RequireLevelAsync(FormatLevels.SharedSubscriptions) is null;
+
+    private static bool IsOlder(JsonElement? description) =>
+        description is { ValueKind: JsonValueKind.Object } bayou && bayou.TryGetProperty("version", out var text) && text.ValueKind == JsonValueKind.String
+        && Version.TryParse(text.GetString()!.Split('-')[0], out var version) && version < FirstRelease;
+}

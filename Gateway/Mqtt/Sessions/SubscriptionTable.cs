@@ -1,0 +1,73 @@
+using System.Text;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// The subscriptions of a connection by their filters, oldest first. It keeps its sums and notes its changes, so that a SUBSCRIBE need not go through all the
+/// others. On the client's read loop.
+/// </summary>
+internal sealed class SubscriptionTable
+{
+    private readonly OrderedDictionary<string, SessionSubscription> _all = new(StringComparer.Ordinal);
+
+    /// <summary>For each pattern by which the session reads the log, the number of subscriptions that have it.</summary>
+    private readonly Dictionary<string, int> _uses = new(StringComparer.Ordinal);
+
+    private List<string> _changedPatterns = [];
+    private int _noLocalCount;
+
+    public int Count => _all.Count;
+
+    /// <summary>The levels of all filters together.</summary>
+    public int Levels { get; private set; }
+
+    /// <summary>The bytes of all filters together.</summary>
+    public int Bytes { get; private set; }
+
+    public bool HasNoLocal => _noLocalCount > 0;
+
+    public SessionSubscription? Find(string filter) => _all.GetValueOrDefault(filter);
+
+    public SessionSubscription[] ToArray() => [.. _all.Values];
+
+    /// <summary>Adds a subscription, or puts it in the place of the one with its filter.</summary>
+    public void Set(SessionSubscription subscription)
+    {
+        if (Find(subscription.Record.Filter) is { } former)
+        {
+            Tally(former, -1);
+        }
+
+        _all[subscription.Record.Filter] = subscription;
+        Tally(subscription, 1);
+    }
+
+    public void Remove(SessionSubscription subscription)
+    {
+        _all.Remove(subscription.Record.Filter);
+        Tally(subscription, -1);
+    }
+
+    /// <summary>The patterns of the log that may have begun or ended since the last call.</summary>
+    public (string[] Begun, string[] Ended) TakePatternChanges()
+    {
+        (var changed, _changedPatterns) = (_changedPatterns, []);
+        return ([.. changed.Where(_uses.ContainsKey)], [.. changed.Where(pattern => !_uses.ContainsKey(pattern))]);
+    }
+
+    private void Tally(SessionSubscription subscription, int sign)
+    {
+        var record = subscription.Record;
+        Levels += sign * (record.Filter.AsSpan().Count('/') + 1);
+        Bytes += sign * Encoding.UTF8.GetByteCount(record.Filter);
+        _noLocalCount += record.NoLocal ? sign : 0;
+        foreach (var pattern in subscription.LogPatterns)
+        {
+            _changedPatterns.Add(pattern);
+            if ((_uses[pattern] = _uses.GetValueOrDefault(pattern) + sign) == 0)
+            {
+                _uses.Remove(pattern);
+            }
+        }
+    }
+}

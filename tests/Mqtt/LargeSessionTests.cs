@@ -1,0 +1,72 @@
+using Bayou.TestKit;
+using NATS.Client.JetStream;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+public sealed class LargeSessionTests
+{
+    /// <summary>The option of a subscription that wants no retained messages. Its place among these would be a further change of the session.</summary>
+    private const int NoRetained = 0x20;
+
+    [Fact]
+    public async Task A_session_with_thousands_of_filters_is_written_in_small_parts_and_survives_a_kill()
+    {
+        await using var server = new MqttServer();
+        var hello = Hello.Lasting(5) with { Id = "home" };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        foreach (var filters in Enumerable.Range(0, 3000).Select(static number => ($"entity/{number}", 1 | NoRetained)).Chunk(500))
+        {
+            await first.SubscribeAsync(filters);
+        }
+
+        await first.SubscribeAsync("added", 1);
+        await first.SubscribeAsync("entity/1", 2);
+        await first.UnsubscribeAsync("entity/2");
+        await first.UnsubscribeAsync("entity/3");
+        await first.SubscribeAsync("entity/3", 1);
+        await using (var before = await server.ConnectNatsAsync())
+        {
+            var stream = await OpenSessionsAsync(before);
+            var record = await stream.GetAsync(new() { LastBySubj = "session.*" });
+            Assert.InRange(record.Message.Data.Length, 1, 1000);
+        }
+
+        await server.KillAndRestartAsync();
+
+        using var publisher = await ConnectAsync(server.Port);
+        foreach (var topic in (string[])["entity/0", "entity/2", "entity/3", "entity/2999", "added", "entity/1"])
+        {
+            await publisher.PublishAsync(topic, topic, qos: 2);
+        }
+
+        // The sweeper ends the lost connection, and then removes the lists.
+        await using var nats = await server.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () => (await OpenSessionsAsync(nats)).Info.State.Messages == 2);
+        using var second = await ConnectAsync(server.Port, hello);
+        foreach (var (topic, qos) in (ValueTuple<string, int>[])[("entity/0", 1), ("entity/3", 1), ("entity/2999", 1), ("added", 1), ("entity/1", 2)])
+        {
+            var message = await second.ReceiveAsync();
+            Assert.Equal((topic, qos), (message.Payload, message.Qos));
+        }
+    }
+
+    [Fact]
+    public async Task A_pattern_that_two_filters_have_stays_until_both_have_ended()
+    {
+        await using var server = new MqttServer();
+        using var client = await ConnectAsync(await server.GetPortAsync());
+        await client.SubscribeAsync([("a", 1), ("a/#", 1)]);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync("a", "both");
+        Assert.Equal("both", await client.TakeAsync());
+        await client.UnsubscribeAsync("a/#");
+        await publisher.PublishAsync("a/b", "none");
+        await publisher.PublishAsync("a", "one");
+        Assert.Equal("one", await client.TakeAsync());
+    }
+
+    private static async Task<INatsJSStream> OpenSessionsAsync(NatsClient nats) => await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_sessions");
+}
