@@ -21,7 +21,7 @@ internal sealed class DirectoryFolder(string root) : IBackupFolder
         using (var file = File.OpenHandle(unfinished, FileMode.Create, FileAccess.Write))
         {
             await RandomAccess.WriteAsync(file, bytes, fileOffset: 0);
-            RandomAccess.FlushToDisk(file);
+            FileSync.Run(file, unfinished);
         }
 
         var folder = Path.GetDirectoryName(path)!;

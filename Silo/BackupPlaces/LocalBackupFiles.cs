@@ -1,4 +1,5 @@
 using Bayou.Grains.Backups;
+using Bayou.Storage.Disk;
 
 namespace Bayou.Silo.BackupPlaces;
 
@@ -13,9 +14,13 @@ internal sealed class LocalBackupFiles : IBackupFiles
 
     public Stream Create(string path) => File.Create(path);
 
-    public void Sync(Stream file) => ((FileStream)file).Flush(flushToDisk: true);
+    public void Sync(Stream file) => FileSync.Run((FileStream)file);
 
-    public void Replace(string source, string target) => File.Move(source, target, overwrite: true);
+    public void Replace(string source, string target)
+    {
+        File.Move(source, target, overwrite: true);
+        RealDisk.SyncFolder(Path.GetDirectoryName(Path.GetFullPath(target))!);
+    }
 
     public void Delete(string path) => File.Delete(path);
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Hosting.Stores;
 using Bayou.Import.JetStream;
+using Bayou.Storage.Disk;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -30,6 +31,6 @@ internal static class TakeoverNote
         ChoiceNote.Write(directory);
         using var file = File.Create(Path.Combine(directory, Name));
         file.Write(Encoding.ASCII.GetBytes($"{files.Fingerprint(withTimes: false)}\n{awaited}\n"));
-        file.Flush(flushToDisk: true);
+        FileSync.Run(file);
     }
 }

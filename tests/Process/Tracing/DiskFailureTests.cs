@@ -41,6 +41,23 @@ public sealed class DiskFailureTests
         await RequireStoredAsync(launch, acknowledged);
     }
 
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Backup_whose_sync_fails_is_not_called_saved_and_leaves_the_last_one_alone()
+    {
+        const string Last = "This stands for the last backup.";
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await File.WriteAllTextAsync(file, Last, TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data") });
+
+        var (exitCode, output) = await Strace.RunWithFailingSyncsAsync("backup", file, "--server", server.Monitoring.ToString());
+
+        Assert.True(exitCode == 1, output);
+        Assert.Contains($"sync of {file}", output, StringComparison.Ordinal);
+        Assert.Equal(Last, await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken));
+    }
+
     private static async Task<(List<string> Acknowledged, string Unanswered)> PublishUntilItStopsAsync(int port)
     {
         await using var connection = await NatsConnection.ConnectAsync(port);
