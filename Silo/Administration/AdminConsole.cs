@@ -39,6 +39,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
 
     public IBackupFiles Files => outside.Files;
 
+    public TimeProvider Time => outside.Time;
+
     /// <summary>Adds the common options to a command and its subcommands.</summary>
     public Command Extend(Command command)
     {

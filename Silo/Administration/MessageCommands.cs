@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Pages.Administration;
@@ -22,9 +23,9 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
         var since = new Option<DateTimeOffset?>("--since")
         {
             Description = "The first ones from this time on, such as 2026-01-31T14:00Z or, for a time ago, 90m",
-            CustomParser = OptionValues.Moment,
+            CustomParser = ParseMoment,
         };
-        var until = new Option<DateTimeOffset?>("--until") { Description = "Only messages before this time", CustomParser = OptionValues.Moment };
+        var until = new Option<DateTimeOffset?>("--until") { Description = "Only messages before this time", CustomParser = ParseMoment };
         var limit = new Option<int>("--limit") { Description = "Number of messages, up to 100", DefaultValueFactory = static _ => 10 };
         var command = new Command(name, "Show the newest messages, or search them") { owner, subject, text, from, before, since, until, limit };
         command.SetAction((parse, cancellation) => console.PrintAsync(
@@ -87,4 +88,6 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
             query = query with { Limit = query.Limit - messages.GetArrayLength() };
         }
     }
+
+    private DateTimeOffset? ParseMoment(ArgumentResult argument) => OptionValues.Moment(argument, console.Time);
 }

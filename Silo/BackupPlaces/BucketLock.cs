@@ -3,6 +3,7 @@ using System.Text;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
+using Bayou.Records;
 
 namespace Bayou.Silo.BackupPlaces;
 
@@ -22,7 +23,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     /// <summary>A lock that has not been renewed for this long belongs to a backup that was killed.</summary>
     private static readonly TimeSpan LockTime = TimeSpan.FromMinutes(5);
 
-    private readonly string _owner = Guid.NewGuid().ToString("N");
+    private readonly string _owner = Chance.NewGuid().ToString("N");
     private PeriodicTimer? _timer;
     private Task _renewing = Task.CompletedTask;
     private long _renewed;
@@ -130,7 +131,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     private async Task<bool> TryPutAsync(string owner, GetObjectMetadataResponse? replaced)
     {
         // The tag that conditions compare is a hash of the content, so each write gets another content.
-        var content = Encoding.UTF8.GetBytes($"{owner} {Guid.NewGuid():N}\n");
+        var content = Encoding.UTF8.GetBytes($"{owner} {Chance.NewGuid():N}\n");
         var request = new PutObjectRequest
         {
             BucketName = bucket,

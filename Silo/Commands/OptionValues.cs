@@ -47,8 +47,8 @@ internal static class OptionValues
     }
 
     /// <summary>A time, or a duration before now.</summary>
-    public static DateTimeOffset? Moment(ArgumentResult argument) =>
-        GoDuration.TryParse(argument.Tokens[0].Value, out var age) ? TimeProvider.System.GetUtcNow().Add(-age)
+    public static DateTimeOffset? Moment(ArgumentResult argument, TimeProvider clock) =>
+        GoDuration.TryParse(argument.Tokens[0].Value, out var age) ? clock.GetUtcNow().Add(-age)
         : DateTimeOffset.TryParse(argument.Tokens[0].Value, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out var time) ? time
         : Refuse<DateTimeOffset>(argument, "time such as 2026-01-31T14:00Z, and no duration such as 90m");
 

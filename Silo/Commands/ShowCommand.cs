@@ -21,7 +21,7 @@ internal sealed class ShowCommand
     {
         Description = "Time of the first message, such as 2026-01-31T14:00Z, or a duration such as 90m",
         HelpName = "time",
-        CustomParser = OptionValues.Moment,
+        CustomParser = static argument => OptionValues.Moment(argument, TimeProvider.System),
     };
 
     public ShowCommand(MessagingConsole console) => _console = console;

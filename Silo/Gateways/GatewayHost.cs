@@ -13,7 +13,6 @@ using Bayou.Hosting.Reloading;
 using Bayou.Links;
 using Bayou.Records.Network;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -72,18 +71,12 @@ internal static class GatewayHost
 
     private static void ConfigureClient(IClientBuilder client, ServerOptions options, SiloAddresses silos)
     {
-        SiloSockets.Replace<IConnectionFactory>(client.Services, new SiloSockets(PortUse.Gateway, silos, callsUnannounced: false, TimeProvider.System));
+        SiloConnections.AddTo(client, silos);
         client.Services.AddExceptionSerialization();
         client.Services.AddSingleton<IOutgoingGrainCallFilter>(static provider =>
         {
             var links = provider.GetRequiredService<LinkedChannels>();
             return new LostCallFilter(() => links.NextLoss, provider.GetRequiredService<TimeProvider>());
-        });
-        client.UseConnectionRetryFilter(static async (_, cancellation) =>
-        {
-            // A starting gateway waits for its servers, as a starting server waits for its cluster.
-            await Task.Delay(RefreshPeriod / 10, cancellation);
-            return true;
         });
         client.Configure<Orleans.Configuration.ClusterOptions>(
             cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));

@@ -17,6 +17,9 @@ internal sealed class StreamBackupWriter : IDisposable
     /// <summary>Size at which a message file is closed.</summary>
     private const int TargetBytes = 4 * 1024 * 1024;
 
+    /// <summary>A longer name of a file needs an extended header.</summary>
+    private const int LongestPlainName = 100;
+
     private readonly string _stream;
     private readonly bool _keepsAcknowledged;
     private readonly MemoryStream _files = new();
@@ -108,7 +111,12 @@ internal sealed class StreamBackupWriter : IDisposable
 
     private void Add(string name, byte[] content)
     {
-        _tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(content) });
+        // The runtime writes the process id into each extended header, and the time of day where none is given. A simulation could repeat neither.
+        TarEntry entry = name.Length <= LongestPlainName && Ascii.IsValid(name)
+            ? new UstarTarEntry(TarEntryType.RegularFile, name)
+            : new PaxTarEntry(TarEntryType.RegularFile, name);
+        (entry.ModificationTime, entry.DataStream) = (DateTimeOffset.UnixEpoch, new MemoryStream(content));
+        _tar.WriteEntry(entry);
         Frame();
     }
 

@@ -7,12 +7,12 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Pages.Streaming;
 
 /// <summary><c>/streaming/serverz</c>: the server as a whole. The traffic counts cover channel messages only; <c>/varz</c> has the rest.</summary>
-internal sealed class ServerPage(Func<IMonitoringGrain> monitoring, StreamingTraffic traffic, PageHead head)
+internal sealed class ServerPage(Func<IMonitoringGrain> monitoring, StreamingTraffic traffic, PageHead head, Func<FileDescriptors?> measureFiles)
 {
     public async Task AnswerAsync(HttpContext context)
     {
         var totals = await monitoring().GetTotalsAsync();
-        var descriptors = FileDescriptors.Measure();
+        var descriptors = measureFiles();
         var now = head.Now;
         await StreamingAnswer.PageAsync(context, new ServerReport
         {

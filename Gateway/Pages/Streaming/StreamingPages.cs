@@ -17,10 +17,11 @@ internal sealed class StreamingPages
         StreamingOptions options,
         ServerIdentity identity,
         StreamingTraffic traffic,
-        TimeProvider time)
+        TimeProvider time,
+        Func<FileDescriptors?>? measureFiles = null)
     {
         var head = new PageHead(options, identity, time);
-        var server = new ServerPage(monitoring, traffic, head);
+        var server = new ServerPage(monitoring, traffic, head, measureFiles ?? FileDescriptors.Measure);
         var store = new StorePage(monitoring, options, head);
         var clients = new ClientsPage(monitoring, head);
         var channels = new ChannelsPage(monitoring, head);

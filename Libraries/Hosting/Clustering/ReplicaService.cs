@@ -12,8 +12,8 @@ namespace Bayou.Hosting.Clustering;
 /// Starts the replicas before the rest of the server, since Orleans waits for the metadata. Hands over their leadership before anything else stops, so that
 /// clients do not notice the stop.
 /// </summary>
-internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers)
-    : IHostedLifecycleService
+internal sealed class ReplicaService(
+    ReplicaHost replicas, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers, ProcessExit exit) : IHostedLifecycleService
 {
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
 
@@ -70,7 +70,6 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     private void OnOutdated(OutdatedDataException reason) => _ = Task.Run(() =>
     {
         ServerLog.CannotRun(_logger, reason.Message);
-        services.FlushLogs();
-        Environment.Exit(1);
+        exit(1);
     });
 }

@@ -5,7 +5,7 @@ namespace Bayou.Worlds.Simulated;
 
 /// <summary>
 /// Takes from the runtime what differs between processes and machines: the threads of the pool, the random seeds of hash codes, which decide the order of
-/// concurrent and immutable dictionaries, and the number of processors. The runtime has no switch for these, so this writes its private fields.
+/// concurrent and immutable dictionaries, the number of processors and the time zone. Where the runtime has no switch, this writes its private fields.
 /// </summary>
 internal static class FixedRuntime
 {
@@ -22,6 +22,8 @@ internal static class FixedRuntime
         StringSeed(marvin: null) = 0x0123_4567_89AB_CDEF;
         HashSeed(default) = 0x1357_9BDF;
         ProcessorCount(environment: null) = Processors;
+        Environment.SetEnvironmentVariable("TZ", "UTC");
+        TimeZoneInfo.ClearCachedData();
         _pool = VirtualThreadPool.TakeOver();
     }
 

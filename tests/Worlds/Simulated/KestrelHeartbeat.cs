@@ -15,9 +15,11 @@ internal static class KestrelHeartbeat
     public static void Remove(IServiceProvider server)
     {
         var context = Read(server.GetRequiredService<IServer>(), "ServiceContext");
-        var heartbeat = Read(context, "Heartbeat");
+        var (heartbeat, date) = (Read(context, "Heartbeat"), Read(context, "DateHeaderValueManager"));
+        var clock = date.GetType().GetField("_timeProvider", Any) ?? throw new NotSupportedException("This Kestrel has no _timeProvider.");
+        clock.SetValue(date, server.GetRequiredService<TimeProvider>());
 
-        // One beat, which sets the text of the header Date.
+        // One beat, which sets the text of the header Date by the virtual clock.
         heartbeat.GetType().GetMethod("OnHeartbeat", Any)!.Invoke(heartbeat, parameters: null);
         context.GetType().GetProperty("Heartbeat", Any)!.SetValue(context, value: null);
     }

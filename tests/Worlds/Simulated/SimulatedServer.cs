@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting;
@@ -170,9 +171,8 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         services.Replace(ServiceDescriptor.Singleton(_network));
         services.AddSingleton<IReplicaScheduler>(this);
         services.Replace(ServiceDescriptor.Singleton<ILoggerProvider>(_ => new ServerLoggerProvider(options.Logging, _ => this, _time)));
-
-        // The real use of the processor would change the length of /varz from run to run. On a clock that stands, it is never measured.
-        services.Replace(ServiceDescriptor.Singleton(new CpuUsage(new VirtualTime(new VirtualClock(_machine.Stage.Loop, default, rate: 0), Process))));
+        services.Replace(ServiceDescriptor.Singleton<IProcessUsage, FixedUsage>());
+        services.AddSingleton<Func<FileDescriptors?>>(static () => new FileDescriptors(OpenCount: 100, MaxCount: 65_536));
 
         // A moment later, so that the log has the reason.
         services.Replace(ServiceDescriptor.Singleton<ProcessExit>(_ => Process.Schedule(TimeSpan.FromMilliseconds(20), () => Die(_lastLine))));

@@ -29,7 +29,7 @@ internal sealed record WorldRun(
     /// <summary>The parts of the server's surface that it has used.</summary>
     public IReadOnlyCollection<string> Used { get; private init; } = [];
 
-    /// <summary>Hash over the story and the times of all bytes on the network. The same options and sources give the same one.</summary>
+    /// <summary>Hash over the story and all bytes on the network, with their times. The same options and sources give the same one.</summary>
     public ulong Hash { get; private init; }
 
     public IEnumerable<Finding> NewFindings => Findings.Where(static finding => !KnownFaults.Has(finding));

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Bayou.TestKit;
 using Xunit;
 
@@ -7,21 +8,40 @@ namespace Bayou.Worlds.Tests;
 [Trait("Kind", "Process")]
 public sealed class RepeatTests
 {
-    [Fact]
-    public async Task Seed_GivesTheSameHashInAnotherProcessAndAfterOtherWorlds()
+    private static readonly Dictionary<string, string> OtherMachine = new(StringComparer.Ordinal)
     {
-        var (after, alone) = (await RunAsync(firstSeed: 1, seeds: 10), await RunAsync(firstSeed: 5, seeds: 6));
+        ["TZ"] = "Pacific/Chatham",
+        ["DOTNET_PROCESSOR_COUNT"] = "7",
+        ["DOTNET_GCTotalPhysicalMemory"] = "0x300000000",
+        ["DOTNET_GCgen0size"] = "0x2000000",
+    };
 
-        Assert.Equal(after[4..], alone);
-        Assert.Equal(10, after.Select(static line => line.Split(' ')[^1]).Distinct().Count());
+    [Theory]
+    [InlineData(10, 6, "")]
+    [InlineData(2, 1, "--only Monitoring,Schedules,Nemesis")]
+    public async Task Seed_GivesTheSameHashOnAnotherMachineAndAfterOtherWorlds(int seeds, int repeated, string options)
+    {
+        using var otherFolder = new TemporaryDirectory();
+        var all = await RunAsync(firstSeed: "1", seeds, options, folder: "", []);
+        var again = all[^repeated..];
+
+        Assert.Equal(again, await RunAsync(firstSeed: again[0].Split(' ', ':')[1], repeated, options, otherFolder.Path, OtherMachine));
+        Assert.Equal(seeds, all.Select(static line => line.Split(' ')[^1]).Distinct().Count());
     }
 
-    private static async Task<string[]> RunAsync(int firstSeed, int seeds)
+    private static async Task<string[]> RunAsync(string firstSeed, int seeds, string options, string folder, Dictionary<string, string> variables)
     {
-        var (_, output) = await Programs.TryAsync(
-            ["dotnet", typeof(RepeatTests).Assembly.Location, "run", "--first-seed", $"{firstSeed}", "--seeds", $"{seeds}"], timeout: TimeSpan.FromMinutes(10));
+        var line = $"run --first-seed {firstSeed} --seeds {seeds} {options}".Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var start = new ProcessStartInfo("dotnet", [typeof(RepeatTests).Assembly.Location, .. line]) { WorkingDirectory = folder };
+        foreach (var (name, value) in variables)
+        {
+            start.Environment[name] = value;
+        }
+
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(10));
+        var (_, output, errors) = await Programs.CaptureAsync(start, limit.Token);
         var verdicts = Array.FindAll(output.Split('\n'), static line => line.StartsWith("seed ", StringComparison.Ordinal));
-        Assert.True(verdicts.Length == seeds, output);
+        Assert.True(verdicts.Length == seeds, output + errors);
         return verdicts;
     }
 }

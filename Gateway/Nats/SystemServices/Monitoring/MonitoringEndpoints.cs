@@ -58,7 +58,7 @@ public static class MonitoringEndpoints
     internal static void AddMonitoringPages(this IServiceCollection services)
     {
         services.AddSingleton<RequestCounter>();
-        services.AddSingleton<CpuUsage>();
+        services.AddSingleton<IProcessUsage, ProcessUsage>();
         services.AddSingleton(static provider => new VarzPage(
             provider.GetRequiredService<ReloadableSettings>(),
             provider.GetRequiredService<ServerIdentity>(),
@@ -68,7 +68,7 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<ClientUrls>(),
             provider.GetService<RouteMesh>(),
             provider.GetRequiredService<RequestCounter>(),
-            provider.GetRequiredService<CpuUsage>(),
+            provider.GetRequiredService<IProcessUsage>(),
             provider.GetService<IJetStreamReports>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetService<LeafRegistry>(),

@@ -21,7 +21,7 @@ internal sealed class VarzPage(
     ClientUrls urls,
     RouteMesh? mesh,
     RequestCounter requests,
-    CpuUsage cpu,
+    IProcessUsage usage,
     IJetStreamReports? jetStream, TimeProvider time,
     LeafRegistry? leaves = null, SuperClusterMesh? clusters = null)
 {
@@ -37,10 +37,10 @@ internal sealed class VarzPage(
         return new SystemStats
         {
             Start = GoFormat.Time(identity.Start.Utc),
-            Mem = Environment.WorkingSet,
+            Mem = usage.MemoryBytes,
             Cores = Environment.ProcessorCount,
             Gomaxprocs = Environment.ProcessorCount,
-            Cpu = cpu.Measure(),
+            Cpu = usage.MeasureCpu(),
             Connections = registry.OpenCount,
             TotalConnections = registry.TotalCount,
             ActiveAccounts = accounts.Own.Count(static account => account.ClientCount > 0),
@@ -102,10 +102,10 @@ internal sealed class VarzPage(
             Start = GoFormat.Time(identity.Start.Utc),
             Now = GoFormat.Time(now.Utc),
             Uptime = GoFormat.Uptime(now - identity.Start),
-            Mem = Environment.WorkingSet,
+            Mem = usage.MemoryBytes,
             Cores = Environment.ProcessorCount,
             Gomaxprocs = Environment.ProcessorCount,
-            Cpu = cpu.Measure(),
+            Cpu = usage.MeasureCpu(),
             Connections = registry.OpenCount,
             TotalConnections = registry.TotalCount,
             Routes = routes,

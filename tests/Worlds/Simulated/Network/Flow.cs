@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Net.Sockets;
 using Bayou.Simulation.Engine;
 
@@ -61,6 +62,9 @@ internal sealed class Flow
         if (count > 0)
         {
             _unread.Add(bytes[..count]);
+
+            // With only the length in the hash, a figure of the real process would show in it only when it gains a digit.
+            Loop.Trace.Note(XxHash3.HashToUInt64(bytes[..count]));
             var random = _wire.Internet.Random;
             var rest = count > 1 && random.Next(WritesPerSplit) == 0 ? random.Next(1, count) : 0;
             Send(PacketKind.Bytes, count - rest);

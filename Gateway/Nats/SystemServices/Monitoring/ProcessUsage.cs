@@ -1,14 +1,16 @@
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
-/// <summary>Measures the processor use of this process since the last measurement, in per cent of one core.</summary>
-internal sealed class CpuUsage(TimeProvider time)
+/// <summary>Measures the memory and the processor use of this process.</summary>
+internal sealed class ProcessUsage(TimeProvider time) : IProcessUsage
 {
     private readonly Lock _gate = new();
     private long _lastAsked = time.GetTimestamp();
     private TimeSpan _lastUsed = Environment.CpuUsage.TotalTime;
     private double _percent;
 
-    public double Measure()
+    public long MemoryBytes => Environment.WorkingSet;
+
+    public double MeasureCpu()
     {
         lock (_gate)
         {
