@@ -158,15 +158,6 @@ public sealed class World
         Sites.ForEach(static site => site.Processes.ForEach(static server => server.WriteConfiguration()));
     }
 
-    /// <summary>Ends the world at once with the findings so far, after a loss that the manual admits and no workload can account for.</summary>
-    public void GiveUp(string reason)
-    {
-        Story.Tell("world", $"is given up: {reason}");
-        Ledger.Count("worlds given up");
-        Ledger.Seal();
-        _abandoned.TrySetResult();
-    }
-
     /// <summary>Runs all phases. The findings are in the <see cref="Ledger"/>, and the servers still run.</summary>
     public async Task RunAsync()
     {

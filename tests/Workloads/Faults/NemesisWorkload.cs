@@ -37,7 +37,11 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         var (running, pause) = (new List<Task>(), Random.Pick(3, 6, 10));
         while (await PauseAsync(pause))
         {
-            running.Add(Random.Pick(chosen)(new Random(Random.Next())));
+            var (fault, random) = (Random.Pick(chosen), new Random(Random.Next()));
+            if (World.Sites.TrueForAll(site => site.SparedUntil <= World.Now))
+            {
+                running.Add(fault(random));
+            }
         }
 
         await Task.WhenAll(running);
@@ -69,7 +73,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
     private Task FillDiskAsync(Random random) => ToggleAsync(random, "fills the disk of", static (server, isOn) =>
     {
         // A write that fails ends the process.
-        server.MayDie = true;
+        server.MayEndBy = EndReason.FullDisk;
         server.Machine.SetDiskFull(isOn);
     });
 

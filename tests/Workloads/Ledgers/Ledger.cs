@@ -71,9 +71,6 @@ public sealed class Ledger
         _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}") { FoundAt = _world.Now });
     }
 
-    /// <summary>Takes no further findings.</summary>
-    internal void Seal() => _isFinal = true;
-
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);
 
     /// <summary>Notes a finding in place of those since its fault began that may be its consequences.</summary>

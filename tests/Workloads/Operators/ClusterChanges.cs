@@ -13,6 +13,15 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     private const string OnlyCopy = "has the only copy of";
     private const string Vacated = "Server was removed from its cluster and stops";
 
+    /// <summary>The holds of the server that is removed and of the one that is asked, which count as troubles of their site.</summary>
+    private const int OwnHolds = 2;
+
+    /// <summary>Time in which the servers notice that a fault has begun or ended.</summary>
+    private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(3);
+
+    /// <summary>Time in which a dry run and the request behind it are decided, also over a long line.</summary>
+    private static readonly TimeSpan DecisionTime = TimeSpan.FromSeconds(6);
+
     /// <summary>Groups of two of which the server that is down has one replica, so that they have no majority.</summary>
     private readonly List<long> _halved = [];
 
@@ -94,6 +103,11 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         var (asked, isRemoved) = (OtherThan(server), false);
         await hands.HoldAsync(server, () => hands.HoldAsync(asked, async () =>
         {
+            if (await MayHaveOnlyCopyAsync(server, asked) && !TrySpare())
+            {
+                return;
+            }
+
             var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
             isRemoved = plan.IsDone && plan.Output.Contains("as soon as others have", StringComparison.Ordinal) && await RemoveHeldAsync(server, asked);
         }));
@@ -136,6 +150,27 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         return result.IsDone;
     }
 
+    /// <summary>Whether a group has no voter but this server, or is on its way to other replicas, which may be this one alone.</summary>
+    private async Task<bool> MayHaveOnlyCopyAsync(Server server, Server asked) =>
+        await hands.ReadGroupsAsync(asked) is not { } groups || groups.Exists(group => (bool)group["moving"]!
+            || group["replicas"]!.AsArray().All(replica => (string?)replica!["node_id"] == server.Name || !(bool)replica["voter"]!));
+
+    /// <summary>
+    /// Keeps faults away until a removal is decided; false if there is one already. A cut between the dry run and the request would turn a live server into a
+    /// lost one, whose only copies are given up. Faults come again while it hands over.
+    /// </summary>
+    private bool TrySpare()
+    {
+        if (Site.Troubles.CountBetween(World.Now - NoticeTime, World.Now) > OwnHolds)
+        {
+            return false;
+        }
+
+        Site.SparedUntil = World.Now + DecisionTime;
+        World.Ledger.Count("operations: removal of a server that may have an only copy");
+        return true;
+    }
+
     /// <summary>Whether the manual says so for a server that is down: the dry run warns of no loss, and each group keeps at least half of its copies.</summary>
     private async Task<bool> LosesNothingAsync(Server server, Server asked)
     {
@@ -165,9 +200,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     /// </summary>
     private async Task<bool> RemoveHeldAsync(Server server, Server asked)
     {
-        server.MayDie = true;
+        server.MayEndBy = EndReason.Removal;
         server.Logged += line => World.Detach(server.Name, line.Contains(Vacated, StringComparison.Ordinal) ? StartAgainAsync(server) : Task.CompletedTask);
-        asked.Logged += WatchForLoss;
         var hasStopped = false;
         server.Logged += line => hasStopped |= line.Contains(Vacated, StringComparison.Ordinal);
         var patience = random.Pick("0", "1", "20", "20", "20");
@@ -181,7 +215,6 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         server.Start();
         await PauseAsync();
         var (hadStopped, isGone) = (hasStopped, !await AdmitAsync(server, asked, mayBeGone: true));
-        asked.Logged -= WatchForLoss;
         if (isGone)
         {
             await hands.RequireAsync("operator: a removed server never stops", () => $"{server}", () => Task.FromResult(!server.Machine.IsRunning));
@@ -196,19 +229,20 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         return isGone;
     }
 
-    /// <summary>A dry run can be out of date: a cut turns a live server into a lost one, or a stream gets its only copy on the server that is down.</summary>
-    private void WatchForLoss(string line)
-    {
-        if (line.Contains(OnlyCopy, StringComparison.Ordinal))
-        {
-            World.GiveUp(line);
-        }
-    }
+    /// <summary>
+    /// Removes the former server for which an empty one waits. A new stream got its only copy there after the dry run, when that server was down, so it has
+    /// acknowledged nothing, and the ledger needs no excuse.
+    /// </summary>
+    private Task RemoveFormerAsync(Server server, Server asked) => hands.RequireAsync(
+        "operator: a lost server with an only copy is never removed",
+        () => $"{server} at {asked}",
+        async () => (bool?)(await hands.ReadAsync(server, "/bayou/cluster"))?["formed"] is { } isFormed
+            && (isFormed || (await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--no-wait"])).IsDone));
 
     /// <summary>A server that has handed everything over stops, also if its removal is taken back a moment later.</summary>
     private async Task StartAgainAsync(Server server)
     {
-        server.MayDie = true;
+        server.MayEndBy = EndReason.Removal;
         for (var seconds = 0; seconds < 60 && server.Machine.IsRunning; seconds++)
         {
             await World.WaitAsync(1);
@@ -236,7 +270,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
     private async Task RejoinAsync(Server server, Server asked, string after)
     {
         hands.Workload.Tell($"starts {server} with an empty disk");
-        server.Logged += WatchForLoss;
+        var isRemoving = false;
+        server.Logged += WatchForOnlyCopy;
         await InterruptAsync(server);
         var probe = random.Pick("/healthz", "/readyz");
         await hands.WaitForAsync(server, probe, after);
@@ -247,8 +282,18 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         }
 
         await hands.WaitForAsync(server, "/readyz", after);
-        server.Logged -= WatchForLoss;
+        server.Logged -= WatchForOnlyCopy;
         await AdmitAsync(server, asked);
         World.Ledger.Count($"operations: {after}");
+
+        void WatchForOnlyCopy(string line)
+        {
+            if (!isRemoving && line.Contains(OnlyCopy, StringComparison.Ordinal))
+            {
+                isRemoving = true;
+                hands.Workload.Tell($"removes the former {server}, since the new one logs: {line}");
+                World.Detach(server.Name, RemoveFormerAsync(server, asked));
+            }
+        }
     }
 }

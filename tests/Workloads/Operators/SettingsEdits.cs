@@ -73,7 +73,7 @@ internal sealed class SettingsEdits(SiteOperator hands, Random random)
 
     private async Task StartInVainAsync(Server server, string text, string mistake)
     {
-        server.MayDie = true;
+        server.MayEndBy = EndReason.WrongSettings;
         await server.Machine.StopAsync();
         server.Machine.Start();
         await World.EventuallyAsync(async () => !server.Machine.IsRunning || await hands.ReadAsync(server, "/varz") is not null);

@@ -2,10 +2,32 @@ using System.Text.RegularExpressions;
 
 namespace Bayou.Workloads.Sites;
 
-/// <summary>Finds faults that a server admits in its log: an error with a stack is an exception that its code did not expect.</summary>
+/// <summary>
+/// Finds faults that a server admits in its log: an error with a stack, which is an exception that its code did not expect, and an error that neither a client
+/// nor a fault of a world can cause.
+/// </summary>
 internal static partial class LogWatch
 {
     private const int Words = 6;
+
+    /// <summary>Pieces of the errors that are expected, as long as they have no stack.</summary>
+    private static readonly string[] Expected =
+    [
+        // A client or the operator is refused.
+        "Publish Violation", "Subscription Violation", "authentication error", "maximum connections exceeded", "maximum subscriptions exceeded",
+        "has its max_connections", "handshake error", "handshake timeout", "MQTT connection ends", "Failed to reload server configuration",
+
+        // Another server is away, has an old password, or is back while its former connection is still open.
+        "Error trying to connect", "Error connecting to gateway", "cannot be dialed", "Route Error", "Gateway Error", "connection refused: ", " - lid:",
+        "Remote server has a duplicate name",
+
+        // A call to another server has failed.
+        "Session lookup of client", "Streaming request on", "Publish lost while", "failed without an answer", "Delivery to consumer",
+        "Delivery to subscription", "Resuming the consumers", "Resuming the subscriptions", "to dead-letter channel", "The request to",
+    ];
+
+    /// <summary>The same for a site whose key may have been changed, or that is restored from a backup.</summary>
+    private static readonly string[] OfOtherKeys = ["lacks the encryption key", "Decryption failed", "Encryption keys differ"];
 
     /// <summary>
     /// The type of the innermost exception and the first words of its message, or else a text's first line; without numbers and quotes. The stack is no part of
@@ -18,11 +40,35 @@ internal static partial class LogWatch
     public static void Read(World world, Server server, string line)
     {
         world.Story.Log(server.Name, line);
-        if (line.StartsWith("[ERR]", StringComparison.Ordinal) && line.Contains("\n   at ", StringComparison.Ordinal) && !server.MayDie)
+        if (line.StartsWith("[ERR]", StringComparison.Ordinal) && !IsExpected(server, line))
         {
             world.Ledger.Report($"server: logs {KindOf(line)}", $"{server.Name}: {line}");
         }
     }
+
+    /// <summary>Whether the last words of a server are those of the end that it has a reason for. Of a real process they include the exit code.</summary>
+    public static bool Explains(EndReason reason, string words) => !words.StartsWith("Unhandled exception", StringComparison.Ordinal) && reason switch
+    {
+        EndReason.FullDisk => words.Contains("no space left on device", StringComparison.OrdinalIgnoreCase),
+        EndReason.WrongSettings => words.StartsWith("The configuration is refused", StringComparison.Ordinal) || HasExitCode(words, 1),
+        EndReason.Removal => HasExitCode(words, 0),
+        _ => false,
+    };
+
+    private static bool IsExpected(Server server, string error)
+    {
+        if (server.MayEndBy == EndReason.FullDisk && Explains(EndReason.FullDisk, error))
+        {
+            return true;
+        }
+
+        var mayKeysDiffer = server.Site is { FormerKeys.Count: > 0 } or { IsInMaintenance: true } or { Role: SiteRole.Copy };
+        return !Has("\n   at ") && (Array.Exists(Expected, Has) || (mayKeysDiffer && Array.Exists(OfOtherKeys, Has)));
+
+        bool Has(string piece) => error.Contains(piece, StringComparison.Ordinal);
+    }
+
+    private static bool HasExitCode(string words, int code) => words.EndsWith($"The exit code is {code}.", StringComparison.Ordinal);
 
     private static string Generalize(string text) => Particulars().Replace(text, "_");
 

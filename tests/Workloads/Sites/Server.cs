@@ -35,8 +35,8 @@ public sealed class Server
     /// <summary>Whether a workload has taken it with <see cref="TryHold"/>.</summary>
     public bool IsHeld { get; private set; }
 
-    /// <summary>Whether its holder has given it a reason to end by itself, such as a full disk or a mistyped setting.</summary>
-    public bool MayDie { get; set; }
+    /// <summary>The reason to end by itself that its holder has given it. Any other end is a finding.</summary>
+    public EndReason MayEndBy { get; set; }
 
     /// <summary>The options by which a command reaches it as the administrator: at its client port if that has TLS, else at its monitoring port.</summary>
     public string[] AdminOptions => _world.Tls is { } tls && tls.Encrypts(Port.Clients)
@@ -68,7 +68,7 @@ public sealed class Server
     public void Release()
     {
         Site.Troubles.End(_world.Now);
-        (IsHeld, MayDie) = (false, false);
+        (IsHeld, MayEndBy) = (false, EndReason.None);
         Start();
     }
 
@@ -111,7 +111,7 @@ public sealed class Server
     private void OnDied(string reason)
     {
         _world.Story.Tell(Name, $"ends by itself: {reason}");
-        if (!MayDie || reason.StartsWith("Unhandled exception", StringComparison.Ordinal))
+        if (!LogWatch.Explains(MayEndBy, reason))
         {
             _world.Ledger.Report($"server: ends by itself, {LogWatch.KindOf(reason)}", $"{Name}: {reason}");
         }

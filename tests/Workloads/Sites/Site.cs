@@ -44,6 +44,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>Whether an operator is in the middle of a procedure, such as a change of the key, beside which no other one is begun.</summary>
     public bool IsInMaintenance { get; set; }
 
+    /// <summary>No new fault begins before this time, since one would turn the operator's next step into a loss that the manual admits.</summary>
+    public TimeSpan SparedUntil { get; set; }
+
     /// <summary>Its JetStream domain. The regions share theirs, and have none in a world without leaves.</summary>
     public string? Domain => (string?)Settings["jetstream"]?["domain"];
 
