@@ -127,6 +127,9 @@ public sealed record OldStream(string Name, long Created, string Config, OldStat
     public bool RemovesAcknowledged { get; init; }
 
     public int ConsumerCount { get; init; }
+
+    /// <summary>The bytes that its messages count there.</summary>
+    public long Bytes { get; init; }
 }
 
 /// <summary>The messages of an <see cref="OldStream"/>: their number, their range, and the time of the last one in Unix nanoseconds.</summary>

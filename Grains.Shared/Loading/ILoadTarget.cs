@@ -5,6 +5,9 @@ namespace Bayou.Grains.Shared.Loading;
 /// <summary>The streams among which a <see cref="StreamLoader"/> makes its own: those of an account, or of the whole cluster.</summary>
 public interface ILoadTarget
 {
+    /// <summary>The cluster's name for one of these streams.</summary>
+    string KeyOf(string name);
+
     /// <summary>Says whether the name and subjects of a new stream are free and its account may have one more, and creates nothing.</summary>
     Task<StreamChange> CheckNewAsync(StreamSettings stream);
 

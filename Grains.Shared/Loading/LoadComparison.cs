@@ -39,10 +39,13 @@ public sealed class LoadComparison
     public void CompareLoaded(StreamSettings stream, LoadEnd end, StreamStats held, LoadDigest? digest = null)
     {
         var mayDrop = !stream.IsCapturing || stream.MaxMessagesPerSubject > 0;
-        if (held.LastSequence > end.LastSequence || held.Messages > _givenCount || (held.Messages < _givenCount && !mayDrop))
+
+        // The sequences after the last message are added when the restore ends.
+        var ended = new LoadCount((ulong)held.Messages, Math.Max(held.LastSequence, end.LastSequence));
+        var verdict = ended.Judge(new LoadCount((ulong)_givenCount, end.LastSequence));
+        if (verdict != LoadVerdict.Equal && !(verdict == LoadVerdict.Fewer && mayDrop))
         {
-            throw new InvalidDataException(
-                $"it holds {held.Messages} messages up to {held.LastSequence}, and its backup has {_givenCount} up to {end.LastSequence}");
+            throw new InvalidDataException($"it holds {LoadCount.Of(held)}, and its backup has {_givenCount} up to {end.LastSequence}");
         }
 
         // Where those limits have dropped some messages, the digests cannot be equal.

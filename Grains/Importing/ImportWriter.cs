@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Import;
 using Bayou.Raft;
 using Bayou.Records;
@@ -69,6 +70,16 @@ public sealed partial class ImportWriter
 
     /// <summary>Adds a client's session. Call it before adding the client's subscriptions.</summary>
     public void AddClient(SourceClient client) => _sessions.Add(client);
+
+    /// <summary>Takes the names of all channels, so that a clash is refused before the first message is written.</summary>
+    /// <exception cref="SourceException">Two names differ only in letter case.</exception>
+    public void ReserveNames(IEnumerable<string> channels)
+    {
+        foreach (var name in channels)
+        {
+            Create(new CreateChannel { Name = name, Replicas = _replicas });
+        }
+    }
 
     /// <summary>Adds a channel with its messages and subscriptions.</summary>
     /// <param name="channel">The channel to read.</param>
@@ -138,16 +149,23 @@ public sealed partial class ImportWriter
     {
         _store.OpenLog(group).SkipTo(extent.FirstSequence);
         var places = ChannelSlot.AllOf(channel, report).SkipWhile(place => place.Message.Sequence < extent.FirstSequence);
-        var index = FoundingIndex;
-        foreach (var batch in ImportedBatches.Encode(places, Encoding.UTF8.GetByteCount(channel.Name), Term, _cipher))
+        var (index, count) = (FoundingIndex, 0UL);
+        foreach (var batch in ImportedBatches.Encode(places.Select(Count), Encoding.UTF8.GetByteCount(channel.Name), Term, _cipher))
         {
             machine.Apply(batch);
             _store.Import(group, batch, ++index);
         }
 
-        return machine.LastSequence == extent.LastSequence
+        return new LoadCount(count, machine.LastSequence).Judge(new LoadCount((ulong)extent.MessageCount, extent.LastSequence)) == LoadVerdict.Equal
             ? index
             : throw new SourceException($"The files of channel {channel.Name} have changed while they were read. Stop the server that writes them.");
+
+        // The channel itself counts a placeholder as a message.
+        ChannelSlot Count(ChannelSlot place)
+        {
+            count += place.IsMissing ? 0UL : 1;
+            return place;
+        }
     }
 
     private SubscriptionRecord ToRecord(string channel, SourceSubscription source, ChannelStateMachine machine, GroupId group)

@@ -23,8 +23,13 @@ public sealed partial class ChannelGrain
         return (string?)host.Services.Peers.Current.OwnName;
     }));
 
-    public Task<StreamExcerpt?> ReadPinnedAsync(string snapshot, ulong after) =>
-        ReadStreamAsync((channel, _) => host.Pins.ReadExcerptAsync(snapshot, channel.Group, after));
+    public Task<StreamExcerpt?> ReadPinnedAsync(string snapshot, ulong after) => ReadStreamAsync((channel, _) =>
+    {
+        // A move pins under its own id, and takes the ids of the messages that are gone along. The stream keeps those for its whole duplicate window.
+        var isMove = channel.Stream?.Move?.Id == snapshot;
+        return host.Pins.ReadExcerptAsync(snapshot, channel.Group, after, excerpt =>
+            isMove && after + (ulong)excerpt.Messages.Length < excerpt.Last ? StreamExcerpts.WithGoneIds(channel, after, excerpt) : excerpt);
+    });
 
     public Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last, bool withIds = false) => LeadAsync(async () =>
     {

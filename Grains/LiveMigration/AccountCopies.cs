@@ -4,6 +4,8 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Jobs;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Restores;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Records.Jobs;
 using Microsoft.Extensions.Logging;
 
@@ -68,11 +70,6 @@ internal sealed partial class AccountCopies(
             await supervising;
         }
     }
-
-    /// <summary>Deletes a copy by its group, since a client may make a stream of that name meanwhile. False if it is gone or finished.</summary>
-    internal static async Task<bool> DeleteCopyAsync(IStreamsGrain streams, StreamSettings copy) =>
-        await streams.FindAsync(copy.Name, withGroup: true) is { Phase: StreamPhase.Migrating, Group: > 0 } found && found.Created == copy.Created
-        && (await streams.DeleteAsync(copy.Name, found.Group)).Outcome == StreamOutcome.Done;
 
     [LoggerMessage(2421, LogLevel.Warning, "Mirror of {What} failed, retrying: {Trouble}")]
     internal static partial void LogTrouble(ILogger logger, string what, string trouble);
@@ -155,7 +152,8 @@ internal sealed partial class AccountCopies(
     private async Task DeleteAsync(StreamSettings copy, CancellationToken end)
     {
         if ((await there.FindAsync(ChannelKey.Parse(copy.Name).Name, end))?.Created != copy.Created
-            && await DeleteCopyAsync(grains.GetGrain<IStreamsGrain>(0), copy))
+            && await StreamLoader.TryResumeAsync(new ClusterStreams(host, grains, Time), grains, Time, copy) is { } loader
+            && await loader.AbortAsync())
         {
             LogDeleted(logger, copy.Name);
         }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Grains.LiveMigration;
 
@@ -41,7 +42,7 @@ internal sealed class StreamFinishCheck(StreamPair[] all, StreamPair[] wanted)
             {
                 _obstacles.Enqueue(("Ask again in a moment: messages or removals are still to come, in", pair.Name));
             }
-            else if ((ulong)pair.Stats!.Messages < later.Find(pair.Name)!.State.Messages)
+            else if (pair.Judge(later.Find(pair.Name)) == LoadVerdict.Fewer)
             {
                 _obstacles.Enqueue(("The other server counts more messages than it has given; delete the copies to have them made again", pair.Name));
             }

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Grains.LiveMigration;
 
@@ -30,7 +31,11 @@ internal sealed record StreamPair(string Name, StreamSettings? Here, OldStream? 
     };
 
     /// <summary>Whether the copy has every message and removal. It never lacks one below its last sequence, so it suffices that it has no more.</summary>
-    public bool IsEqual => There is { State: var there } && Stats?.LastSequence == there.Last && (ulong)Stats.Messages <= there.Messages;
+    public bool IsEqual => Judge(There) is LoadVerdict.Equal or LoadVerdict.Fewer;
+
+    /// <summary>Compares the copy with a look at the old server's stream; null if either is missing.</summary>
+    public LoadVerdict? Judge(OldStream? old) =>
+        Stats is null || old is null ? null : LoadCount.Of(Stats).Judge(new LoadCount(old.State.Messages, old.State.Last));
 
     public MirroredStream Describe() => new()
     {

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Bayou.Grains.Administration;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Consumers;
@@ -10,6 +9,7 @@ using Bayou.Grains.LiveMigration;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Restores;
 using Bayou.Grains.Shared.Loading;
 using Bayou.Storage.Subjects;
 
@@ -27,6 +27,7 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
 
     private const int FewPages = 2;
 
+    private readonly StreamLoader _loader = StreamLoader.Resume(new ClusterStreams(host, grains, time), grains, time, copy, channel.Group.Value);
     private int _pageCount;
     private bool _isOver;
 
@@ -58,12 +59,8 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         catch (IOException) when (_isOver)
         {
             // The old home also forgets a move that is complete, but only after this cluster's metadata have opened the stream.
-            await host.Metadata.PassBarrierAsync();
-            if (await host.Metadata.QueryAsync(machine => machine.Find(channel.Group)?.Stream?.Phase) == StreamPhase.Arriving)
-            {
-                await ChannelDeletion.DeleteAsync(host, grains, channel.Name, channel.Group);
-            }
-
+            // The loader looks there, and spares a stream that is open.
+            await _loader.AbortAsync();
             return false;
         }
     }
@@ -141,10 +138,10 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
         await CopyAsync(end);
 
         // The copy lacks no message that the old home still has, so equal counts mean equal messages.
-        var (last, count, adopted) = await channel.QueryAsync(static machine => (machine.LastSequence, (ulong)machine.MessageCount, machine.Adopted));
-        if ((last, count) != (held.Last, held.Messages))
+        var (copied, adopted) = await channel.QueryAsync(static machine => (new LoadCount((ulong)machine.MessageCount, machine.LastSequence), machine.Adopted));
+        if (copied.Judge(new LoadCount(held.Messages, held.Last)) != LoadVerdict.Equal)
         {
-            throw new IOException($"the copy has {count} messages up to {last}, and the stream has {held.Messages} up to {held.Last}");
+            throw new IOException($"the copy has {copied}, and the stream has {held.Messages} up to {held.Last}");
         }
 
         if (adopted < handover.State.Hold)
@@ -164,7 +161,7 @@ internal sealed class Arrival(ChannelReplica channel, StreamSettings copy, Repli
 
     private async Task OpenAsync(StreamSettings stream)
     {
-        if (await grains.GetGrain<IStreamsGrain>(0).UpdateAsync(stream with { Version = copy.Version }) is { Outcome: not StreamOutcome.Done } refused)
+        if (await _loader.OpenAsync(stream with { Version = copy.Version }) is { Outcome: not StreamOutcome.Done } refused)
         {
             throw new IOException(NewHome.ReasonOf(refused));
         }

@@ -24,8 +24,11 @@ internal static class MoveCalls
     }
 
     /// <summary>Offers a stream to its new home, or asks how far that is.</summary>
-    public static Task<MoveAnswer> OfferAsync(this IOtherHomes homes, StreamSettings stream, OfferKind kind) =>
-        homes.AskAsync(stream, new MoveRequest { Offer = new Offer { Stream = StreamCodec.ToRecord(Moved(stream)), Replicas = stream.Replicas, Kind = kind } });
+    public static Task<MoveAnswer> OfferAsync(this IOtherHomes homes, StreamSettings stream, OfferKind kind, long bytes = 0)
+    {
+        var offer = new Offer { Stream = StreamCodec.ToRecord(Moved(stream)), Replicas = stream.Replicas, Kind = kind, Bytes = bytes };
+        return homes.AskAsync(stream, new MoveRequest { Offer = offer });
+    }
 
     /// <summary>The settings that a moving stream is to have at its new home, where it begins as a copy.</summary>
     public static StreamSettings Moved(StreamSettings stream) => stream with

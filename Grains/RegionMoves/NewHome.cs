@@ -3,7 +3,9 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Restores;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Grains.RegionMoves;
 
@@ -30,7 +32,8 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
         var offered = offer.Stream?.Name == name
             ? StreamCodec.ToSettings(offer.Stream, StreamChannels.ChannelOf(name), offer.Replicas)
             : throw new IOException("the offer names two streams");
-        switch (await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(name)))
+        var present = await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(name));
+        switch (present)
         {
             case { Phase: StreamPhase.Arriving } copy when copy.Move?.Id == request.Move:
                 var stats = await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(new StreamQuestion()));
@@ -58,8 +61,16 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
             Fork = offered.Fork,
             Move = new() { Id = request.Move, Cluster = cluster },
         };
-        return await (offer.Kind == OfferKind.Check ? Streams.CheckAsync(wanted) : Streams.CreateAsync(wanted)) is { Outcome: not StreamOutcome.Done } refused
-            ? throw new IOException(ReasonOf(refused))
-            : new MoveAnswer();
+
+        // What an earlier move has left takes the name and the room for a few seconds more, so only the servers can be checked now.
+        var change = present is null ? await BeginAsync(offer, offered, wanted) : await Streams.CheckAsync(wanted);
+        return change.Outcome == StreamOutcome.Done ? new MoveAnswer() : throw new IOException(ReasonOf(change));
+    }
+
+    private async Task<StreamChange> BeginAsync(Offer offer, StreamSettings offered, StreamSettings copy)
+    {
+        var streams = new ClusterStreams(host, grains, time);
+        var (loader, room) = (new StreamLoader(streams, grains, time, offered), (await streams.FindRoomAsync(offered)).Bytes);
+        return offer.Kind == OfferKind.Check ? await loader.CheckAsync(offer.Bytes, room) : await loader.BeginCopyAsync(copy, offer.Bytes, room);
     }
 }

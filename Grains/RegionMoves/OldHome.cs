@@ -46,8 +46,9 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
             return new StreamChange(StreamOutcome.Changed, stream);
         }
 
+        var stats = await AskLeaderAsync(stream, static grain => grain.InspectAsync(new StreamQuestion()));
         stream = stream with { Move = move with { Id = $"{IdPrefix}{version}" } };
-        return await homes.OfferAsync(stream, OfferKind.Check) is { Problem.Length: > 0 } refusal
+        return await homes.OfferAsync(stream, OfferKind.Check, long.CreateSaturating(stats?.Bytes ?? 0)) is { Problem.Length: > 0 } refusal
             ? new StreamChange(StreamOutcome.NoServers, Reason: refusal.Problem)
             : new StreamChange(await TryChangeAsync(stream) ? StreamOutcome.Done : StreamOutcome.Changed, await FindAsync(name));
     }
@@ -147,11 +148,15 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
     private async Task<bool> TryChangeAsync(StreamSettings changed) =>
         await host.Metadata.UpdateStreamAsync(changed) is { Error: null, StreamOutcome: StreamOutcome.Done };
 
+    /// <summary>Each round pins what it is to copy, in place of the round before. Null while a server of this cluster knows no pins.</summary>
+    private string? PinOf(StreamSettings stream) =>
+        host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys) >= FormatLevels.Moments ? stream.Move!.Id : null;
+
     private async Task<Extent> LookAsync(StreamSettings stream, bool withGaps)
     {
         if (!withGaps)
         {
-            var stats = await AskLeaderAsync(stream, static grain => grain.InspectAsync(new StreamQuestion())) ?? throw Deleted();
+            var stats = await AskLeaderAsync(stream, grain => grain.InspectAsync(new StreamQuestion(Pin: PinOf(stream)))) ?? throw Deleted();
             return new Extent { First = stats.FirstSequence, Last = stats.LastSequence, LastTimestamp = stats.LastTimestamp, Messages = (ulong)stats.Messages };
         }
 
@@ -163,10 +168,17 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
     private async Task<Page> ReadAsync(StreamSettings stream, Read request)
     {
         var (page, bytes, standIns) = (new Page { Last = request.After }, 0, new StandIns());
+        var pin = PinOf(stream);
         while (bytes < PageBytes && page.Last < request.Until)
         {
-            var wanted = new ExcerptRequest(page.Last, Since: 0, Filters: [], Copier: string.Empty) { WantsGoneIds = true };
-            var excerpt = await AskLeaderAsync(stream, grain => grain.CopyAsync(wanted)) ?? throw Deleted();
+            var excerpt = pin is null ? null : await LeaderCalls.RetryAsync(time, () => grains.GetChannel(stream.Channel).ReadPinnedAsync(pin, page.Last));
+            if (excerpt is null || excerpt.Last <= page.Last)
+            {
+                // The pin has ended, or has stayed with another leader. What changes meanwhile is put right by the next round, and none does in the last.
+                var wanted = new ExcerptRequest(page.Last, Since: 0, Filters: [], Copier: string.Empty) { WantsGoneIds = true };
+                (pin, excerpt) = (null, await AskLeaderAsync(stream, grain => grain.CopyAsync(wanted)) ?? throw Deleted());
+            }
+
             foreach (var message in standIns.Mix(excerpt.Messages, excerpt.GoneIds ?? []).Select(Open))
             {
                 page.Messages.Add(message);
@@ -203,7 +215,7 @@ internal sealed class OldHome(ReplicaHost host, IGrainFactory grains, IOtherHome
 
         var hold = stream.Move!.Stage == MoveStage.Given ? stream.Move.Hold : stream.Version;
         var state = await AskLeaderAsync(stream, grain => grain.HoldAsync(hold)) ?? throw new IOException("messages kept coming while the stream was held");
-        var stats = await AskLeaderAsync(stream, static grain => grain.InspectAsync(new StreamQuestion(WantsMemory: true))) ?? throw Deleted();
+        var stats = await AskLeaderAsync(stream, grain => grain.InspectAsync(new StreamQuestion(WantsMemory: true, Pin: PinOf(stream)))) ?? throw Deleted();
         var machine = ChannelStateMachine.Restore(state.Bytes.Span);
         return new MoveAnswer
         {

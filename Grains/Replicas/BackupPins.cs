@@ -8,8 +8,8 @@ using Bayou.Replication;
 namespace Bayou.Grains.Replicas;
 
 /// <summary>
-/// The channels that backups and snapshots have pinned on this silo. A pin keeps disk space, so it ends when its backup has been idle for a while, has run for
-/// a day, or the disk is nearly full. Pins are in no log, and end with the process. Any thread, unless said otherwise.
+/// The channels that backups, snapshots and moves have pinned on this silo. A pin keeps disk space, so it ends when its backup has been idle for a while, has
+/// run for a day, or the disk is nearly full. Pins are in no log, and end with the process. Any thread, unless said otherwise.
 /// </summary>
 internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<ReplicaWorker> workers, ChannelRegistry channels) : IDisposable
 {
@@ -82,7 +82,7 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
         }
     }
 
-    /// <summary>On the channel's worker: pins a channel for a snapshot, unless there are too many.</summary>
+    /// <summary>On the channel's worker: pins a channel for a snapshot or a round of a move, unless there are too many.</summary>
     public void PinSnapshot(string snapshot, ChannelReplica channel)
     {
         if (Count < MaxSnapshots)
@@ -98,11 +98,22 @@ internal sealed class BackupPins(ReplicaServices services, IReadOnlyList<Replica
     public async Task<BatchBytes?> ReadBatchesAsync(string backup, GroupId group, ulong first, ulong last, int targetBytes) =>
         await ReadAsync(backup, group, pin => pin.ReadBatches(first, last, targetBytes)) is { } batches ? new BatchBytes(batches) : null;
 
-    /// <summary>Reads on for a snapshot, and ends its pin with the last message. Null if the pin has ended or cannot be read.</summary>
-    public async Task<StreamExcerpt?> ReadExcerptAsync(string snapshot, GroupId group, ulong after)
+    /// <summary>Reads on for a snapshot or a move, and ends its pin with the last message. Null if the pin has ended or cannot be read.</summary>
+    /// <param name="snapshot">The id of the pin.</param>
+    /// <param name="group">The channel's group.</param>
+    /// <param name="after">The last sequence that was read.</param>
+    /// <param name="complete">Adds to an excerpt, and may end it earlier.</param>
+    public async Task<StreamExcerpt?> ReadExcerptAsync(string snapshot, GroupId group, ulong after, Func<StreamExcerpt, StreamExcerpt>? complete = null)
     {
-        var excerpt = await ReadAsync(snapshot, group, pin => pin.ReadExcerpt(after));
-        if (excerpt is not { PendingCount: > 0 })
+        var hasMore = false;
+        var excerpt = await ReadAsync(snapshot, group, pin =>
+        {
+            var read = pin.ReadExcerpt(after);
+            var completed = complete?.Invoke(read) ?? read;
+            hasMore = read.PendingCount > 0 || completed.Last < read.Last;
+            return completed;
+        });
+        if (!hasMore)
         {
             Release(snapshot);
         }

@@ -17,7 +17,7 @@ using Bayou.Records.Encryption;
 namespace Bayou.Grains.Restores;
 
 /// <summary>
-/// Reads the parts of one channel or stream from a backup of <c>bayou backup</c>, and passes them to a <see cref="StreamLoader"/>. An
+/// Reads the parts of one channel or stream from a backup of <c>bayou backup</c>, and passes them to a <see cref="BackupLoad"/>. An
 /// <see cref="InvalidDataException"/> says why it cannot be restored.
 /// </summary>
 internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, TimeProvider time, PayloadCipher? cipher)
@@ -27,7 +27,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     private StreamSettings? _wanted;
     private ChannelStateMachine? _state;
     private ILookup<ulong, NextFiring>? _firings;
-    private StreamLoader? _loader;
+    private BackupLoad? _loader;
 
     private ChannelName Name => new(_wanted!.Channel);
 
@@ -114,7 +114,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
         _firings = _state!.Schedules.ToRecords().Select(static firing => new NextFiring(firing.Sequence, firing.Next)).ToLookup(static next => next.Sequence);
 
         var streams = new ClusterStreams(host, grains, time);
-        _loader = new StreamLoader(streams, grains, time, _wanted!, _encryption, Renew);
+        _loader = new BackupLoad(streams, grains, time, _wanted!, _encryption, Renew);
         Require(await _loader.BeginAsync(long.CreateSaturating(_state.Bytes), await streams.FindRoomAsync(_wanted!)));
     }
 

@@ -11,12 +11,14 @@ using Bayou.Replication;
 namespace Bayou.Grains.Restores;
 
 /// <summary>
-/// The streams and channels of all accounts, as an operator's restore changes them. A channel goes by its own name here, since two channels such as
+/// The streams and channels of all accounts, as the loaders on a silo change them. A channel goes by its own name here, since two channels such as
 /// <c>a.b</c> and <c>a_b</c> have one name as streams.
 /// </summary>
 internal sealed class ClusterStreams(ReplicaHost host, IGrainFactory grains, TimeProvider time) : ILoadTarget
 {
     private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
+
+    public string KeyOf(string name) => name;
 
     public Task<StreamChange> CheckNewAsync(StreamSettings stream) => LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(stream, isNew: true));
 
@@ -51,7 +53,8 @@ internal sealed class ClusterStreams(ReplicaHost host, IGrainFactory grains, Tim
 
     public ValueTask<StreamSettings?> FindAsync(string name) => new(LeaderCalls.RetryAsync(time, () => Streams.FindAsync(name)));
 
-    public Task<StreamChange> UpdateAsync(StreamSettings stream, ulong group) => Streams.UpdateAsync(stream, group);
+    /// <summary>The settings of a move name the version that they replace. That spares another stream as a group does, and raises no format level.</summary>
+    public Task<StreamChange> UpdateAsync(StreamSettings stream, ulong group) => Streams.UpdateAsync(stream, stream.Version == 0 ? group : null);
 
     public async Task<StreamChange> DeleteAsync(StreamSettings stream, ulong group)
     {

@@ -124,6 +124,7 @@ internal static class ImportCommand
 
     private static void Write(ImportPlan plan, ImportWriter writer)
     {
+        writer.ReserveNames(plan.Channels.Select(static one => one.Channel.Name));
         foreach (var client in plan.Source.Clients)
         {
             writer.AddClient(client);

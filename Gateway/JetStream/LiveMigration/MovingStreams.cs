@@ -2,15 +2,17 @@ using System.Text;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.LiveMigration;
 
-/// <summary>Creates the streams of one account that move in from the old server, and opens them. Both meet the rules for a client's streams.</summary>
+/// <summary>Has a loader create and open the streams of one account that move in from the old server, under the rules for a client's streams.</summary>
 internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains, TimeProvider time)
 {
     private const string NoCopy = "its copy was deleted or finished meanwhile";
@@ -35,34 +37,19 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
 
         var (config, problem) = await SettleAsync(old.Config);
         var known = await streams.Account.FindAsync(old.Name);
-        if (problem is not null || dryRun || known is { Phase: not StreamPhase.Migrating })
+        if (problem is not null || known is { Phase: not StreamPhase.Migrating })
         {
             return problem;
         }
 
-        var marked = new Dictionary<string, string>(config.Metadata ?? new Dictionary<string, string>(), StringComparer.Ordinal)
+        try
         {
-            [ChannelMetadataKeys.Copying] = "on",
-        };
-        var copy = SettingsCodec.ToSettings(config with { Metadata = marked }, known?.Channel ?? ChannelMetadataKeys.ChannelOf(config), old.Created).ForMove();
-        if (known?.Config.AsSpan().SequenceEqual(copy.Config) == true)
-        {
-            return null;
+            return known is null ? await BeginAsync(old, config, dryRun) : dryRun ? null : await ChangeAsync(known, ToCopy(config, known.Channel, old.Created));
         }
-
-        if (await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins) is { } obstacle)
+        catch (InvalidDataException exception)
         {
-            return obstacle.Description;
+            return exception.Message;
         }
-
-        if (known is null)
-        {
-            return (await streams.FinishAsync(await streams.Account.CreateAsync(copy)))?.Description;
-        }
-
-        return await FindGroupAsync(old.Name, known.Created) is { } group
-            ? (await streams.FinishAsync(await streams.Account.UpdateAsync(copy, group)))?.Description
-            : NoCopy;
     }
 
     /// <inheritdoc cref="IOtherHomes.CheckAsync"/>
@@ -99,50 +86,84 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             return problem;
         }
 
-        if (await FindGroupAsync(config.Name, copy.Created) is not { } group)
+        try
         {
-            return NoCopy;
+            var loader = await StreamLoader.TryResumeAsync(streams.Account, grains, time, copy);
+            return loader is null ? NoCopy : await OpenAsync(loader, copy, config, handover);
+        }
+        catch (InvalidDataException exception)
+        {
+            return exception.Message;
+        }
+    }
+
+    private static StreamSettings ToCopy(StreamConfig config, string channel, long created)
+    {
+        var marked = new Dictionary<string, string>(config.Metadata ?? new Dictionary<string, string>(), StringComparer.Ordinal)
+        {
+            [ChannelMetadataKeys.Copying] = "on",
+        };
+        return SettingsCodec.ToSettings(config with { Metadata = marked }, channel, created).ForMove();
+    }
+
+    private async Task<string?> BeginAsync(OldStream old, StreamConfig config, bool dryRun)
+    {
+        var channel = ChannelMetadataKeys.ChannelOf(config);
+        var loader = new StreamLoader(streams.Account, grains, time, SettingsCodec.ToSettings(config, channel, old.Created));
+        var room = (await RestoreQuota.FindAsync(streams, config)).ForMessages;
+        if (dryRun)
+        {
+            // The copy may have been created a moment ago.
+            var check = await loader.CheckAsync(old.Bytes, room);
+            return check.Outcome is StreamOutcome.Done or StreamOutcome.Exists ? null : StreamRequests.ErrorOf(check).Description;
         }
 
-        // Consumers come first: with its own retention the stream would drop what none of them wants.
-        var grain = () => grains.GetStream(copy.Channel);
+        var error = await streams.Account.RequireLevelAsync(FormatLevels.RemoteOrigins)
+            ?? await streams.FinishAsync(await loader.BeginCopyAsync(ToCopy(config, channel, old.Created), old.Bytes, room));
+        return error?.Description;
+    }
+
+    private async Task<string?> ChangeAsync(StreamSettings known, StreamSettings changed)
+    {
+        if (known.Config.AsSpan().SequenceEqual(changed.Config))
+        {
+            return null;
+        }
+
+        return await StreamLoader.TryResumeAsync(streams.Account, grains, time, known) is { } loader
+            ? (await streams.FinishAsync(await loader.ChangeAsync(changed)))?.Description
+            : NoCopy;
+    }
+
+    private async Task<string?> OpenAsync(StreamLoader loader, StreamSettings copy, StreamConfig config, StreamHandover handover)
+    {
         var known = handover.Consumers is [] ? [] : await streams.ReadConsumersAsync(copy, name: null);
         foreach (var consumer in handover.Consumers)
         {
             if (known.ContainsKey(consumer.Name))
             {
                 // An earlier try has left it, and the old server may have got further since.
-                await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(consumer.Name));
+                await loader.DeleteConsumerAsync(consumer.Name);
             }
 
-            if (await LeaderCalls.RetryAsync(time, () => grain().PutConsumerAsync(consumer, ConsumerIntent.Create, group)) is var change
-                && change?.Outcome != ConsumerOutcome.Done)
-            {
-                var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
-                return $"consumer {consumer.Name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}";
-            }
+            await loader.PutConsumerAsync(consumer);
         }
 
         if (handover.Sources is not [])
         {
-            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(handover.Sources, group));
+            await loader.PutSourcesAsync(handover.Sources);
         }
 
         var own = SettingsCodec.ToSettings(config, copy.Channel, copy.Created) with { FirstSequence = 0, IsPromoted = config.Mirror is null };
-        if (await streams.FinishAsync(await streams.Account.UpdateAsync(OwnWindow.Write(own, isOwn: null), group)) is { } error)
+        if (await streams.FinishAsync(await loader.OpenAsync(OwnWindow.Write(own, isOwn: null))) is { } error)
         {
             return error.Description;
         }
 
         // Answered when the stream takes publishes.
-        await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(FollowsChange: true)));
+        await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(new StreamQuestion(FollowsChange: true)));
         return null;
     }
-
-    /// <summary>The group of a copy, so that a change spares a later stream of that name. Null if it is no copy any more; 0 from an older server.</summary>
-    private async Task<ulong?> FindGroupAsync(string name, long created) =>
-        await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(streams.Account.KeyOf(name), withGroup: true))
-            is { Phase: StreamPhase.Migrating } found && found.Created == created ? found.Group : null;
 
     private async Task<(StreamConfig Config, string? Problem)> SettleAsync(string json)
     {

@@ -123,6 +123,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
             OriginsAhead = [.. origins.Where(origin => !HasCaughtUp(info, origin))],
             RemovesAcknowledged = config.Retention != RetentionPolicy.Limits,
             ConsumerCount = state.ConsumerCount,
+            Bytes = long.CreateSaturating(state.Bytes),
         };
     }
 

@@ -1,10 +1,11 @@
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.JetStream.Snapshots;
 
-/// <summary>Bytes that the limits leave for a stream that is restored; <see cref="long.MaxValue"/> for no limit.</summary>
+/// <summary>Bytes that the limits leave for a stream that is restored or copied; <see cref="long.MaxValue"/> for no limit.</summary>
 /// <param name="OnServer">What is left of the server's limit.</param>
 /// <param name="InAccount">What is left of the account's limit, for each replica.</param>
 internal readonly record struct RestoreQuota(long OnServer, long InAccount)
@@ -25,6 +26,15 @@ internal readonly record struct RestoreQuota(long OnServer, long InAccount)
 
     /// <summary>The room that is left beside other restores, which have taken so many bytes.</summary>
     public RestoreQuota Without(long bytes) => new(Less(OnServer, bytes), Less(InAccount, bytes));
+
+    /// <summary>The room for a stream. In a cluster its servers are not known yet, so their limit counts whole.</summary>
+    public static async Task<RestoreQuota> FindAsync(StreamRequests streams, StreamConfig config)
+    {
+        var (account, serverLimit) = (streams.Account, streams.ServerLimitOf(config.Storage));
+        var serverBytes = serverLimit is null || account.ServerCount > 1 || config.Storage == StorageType.Memory ? 0 : await account.SumAllAsync();
+        var limits = account.FindLimits(config.Replicas);
+        return Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
+    }
 
     /// <param name="config">The stream.</param>
     /// <param name="serverLimit">The server's limit for such streams; null for none.</param>

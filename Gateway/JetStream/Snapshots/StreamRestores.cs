@@ -15,7 +15,7 @@ namespace Bayou.Gateway.JetStream.Snapshots;
 
 /// <summary>
 /// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete, and counts against the limits from its first chunk on.
-/// A <see cref="StreamLoader"/> then fills the stream.
+/// A <see cref="BackupLoad"/> then fills the stream.
 /// </summary>
 internal sealed partial class StreamRestores(
     StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories, TimeProvider time, ILogger logger)
@@ -56,7 +56,7 @@ internal sealed partial class StreamRestores(
         }
 
         var subject = $"{Prefix}{name}.{Chance.NewGuid():N}{(streams.Account.SuperCluster is { } cluster ? MarkOf(cluster.Name) : "")}";
-        var quota = await FindRoomAsync(config);
+        var quota = await RestoreQuota.FindAsync(streams, config);
         var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         restore.Rights = call.Rights;
         restore.Offer = replies.OfferToLeaves(subject);
@@ -153,15 +153,6 @@ internal sealed partial class StreamRestores(
         restore.File.Dispose();
     }
 
-    /// <summary>The room for a stream. In a cluster its servers are not known yet, so their limit counts whole.</summary>
-    private async Task<RestoreQuota> FindRoomAsync(StreamConfig config)
-    {
-        var (account, serverLimit) = (streams.Account, streams.ServerLimitOf(config.Storage));
-        var serverBytes = serverLimit is null || account.ServerCount > 1 || config.Storage == StorageType.Memory ? 0 : await account.SumAllAsync();
-        var limits = account.FindLimits(config.Replicas);
-        return RestoreQuota.Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
-    }
-
     private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
     {
         var request = ApiJson.Read<RestoreRequest>(body.Span);
@@ -202,7 +193,7 @@ internal sealed partial class StreamRestores(
         var (bytes, quota) = (restore.Bytes, restore.Quota);
         try
         {
-            quota = await FindRoomAsync(restore.Config);
+            quota = await RestoreQuota.FindAsync(streams, restore.Config);
             answer = (restore.Refusal ?? await RestoreAsync(restore, quota)) is { } error
                 ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
                 : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
@@ -271,7 +262,7 @@ internal sealed partial class StreamRestores(
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
         var end = EndOf(restore, backup);
-        var loader = new StreamLoader(streams.Account, grains, time, OwnWindow.Write(wanted, backup.Memory?.OwnWindow), stored.Encryption, Seal);
+        var loader = new BackupLoad(streams.Account, grains, time, OwnWindow.Write(wanted, backup.Memory?.OwnWindow), stored.Encryption, Seal);
         var isOpen = false;
         try
         {

@@ -1,4 +1,5 @@
 using Bayou.Grains.Importing;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -9,7 +10,7 @@ internal static class TakeoverReport
     public static string? FindLoss(StreamTally tally)
     {
         var last = tally.Stream.Source.Messages?.LastSequence ?? 0;
-        return (tally.Stored, tally.LastSequence) == (tally.Found, last)
+        return new LoadCount((ulong)tally.Stored, tally.LastSequence).Judge(new LoadCount((ulong)tally.Found, last)) == LoadVerdict.Equal
             ? null
             : $"stream {tally.Stream.Source} cannot be taken over: its files have {tally.Found} messages up to sequence {last}, and the new one would have "
                 + $"{tally.Stored} up to {tally.LastSequence}";

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace Bayou.ClusterTests.SuperClusters;
 
-/// <summary>Streams move between two regions that have different keys. The account SMALL has little room in the west.</summary>
+/// <summary>Streams move between two regions that have different keys. The west has little room in memory, and for the account SMALL.</summary>
 [Trait("Stage", "extended")]
 public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<MoveTests.TwoRegions>
 {
@@ -211,32 +211,44 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
     }
 
     [Fact]
+    public async Task Move_for_which_the_account_has_no_room_is_refused_before_it_begins()
+    {
+        await using var east = regions.Connect("east", "small");
+        await east.AskAsync("STREAM.CREATE.HEAVY", """{"name":"HEAVY"}""");
+        await east.RequestAsync<byte[], string>("HEAVY", new byte[600_000], cancellationToken: Cancellation);
+        await east.RequestAsync<byte[], string>("HEAVY", new byte[600_000], cancellationToken: Cancellation);
+
+        var refusal = await east.PlaceAsync("HEAVY", West);
+        Assert.Equal(10005, CodeOf(refusal));
+        Assert.Contains("its account has room for", refusal.GetProperty("error").GetProperty("description").GetString(), StringComparison.Ordinal);
+        Assert.False((await east.AskAsync("STREAM.INFO.HEAVY")).TryGetProperty("move", out _));
+    }
+
+    [Fact]
     [Trait("Stage", "long")]
     public async Task Move_that_finds_no_room_says_so_and_is_cancelled_without_a_trace()
     {
-        await using var east = regions.Connect("east", "small");
+        await using var east = regions.Connect("east");
         await using var system = regions.Connect("west", "system");
-        await east.AskAsync("STREAM.CREATE.WIDE", """{"name":"WIDE"}""");
-        await east.RequestAsync<byte[], string>("WIDE", new byte[600_000], cancellationToken: Cancellation);
-        await east.RequestAsync<byte[], string>("WIDE", new byte[600_000], cancellationToken: Cancellation);
+        await east.AskAsync("STREAM.CREATE.WIDE", """{"name":"WIDE","storage":"memory"}""");
+        for (var count = 0; count < 6; count++)
+        {
+            await east.RequestAsync<byte[], string>("WIDE", new byte[600_000], cancellationToken: Cancellation);
+        }
 
-        // The west counts what the east stores a moment late.
-        await east.AskAsync("STREAM.CREATE.FULL", """{"name":"FULL","placement":{"cluster":"west"}}""");
-        await Traffic.UntilAsync("a full account", async () => CodeOf(JsonElement.Parse((await east.RequestAsync<string, string>("FULL", "")).Data!)) != 0);
-
-        await system.AskAsync("ACCOUNT.STREAM.MOVE.SMALL.WIDE", West);
+        await system.AskAsync("ACCOUNT.STREAM.MOVE.APP.WIDE", West);
         await Traffic.UntilAsync("the trouble", async () =>
             (await east.AskAsync("STREAM.INFO.WIDE")).GetProperty("move").TryGetProperty("problem", out var problem)
             && problem.GetString()!.Contains("as much as it may", StringComparison.Ordinal));
         Assert.Equal(10124, CodeOf(await east.PlaceAsync("WIDE", """{"tags":["inland"]}""")));
         var homes = (await regions.Servers["west", 0].GetPageAsync("/bayou/homes?search=WIDE")).GetProperty("homes");
-        Assert.Equal("""[{"name":"SMALL/WIDE","home":"east","in_reach":true,"subjects":["WIDE"],"moving_to":"west"}]""", JsonSerializer.Serialize(homes));
+        Assert.Equal("""[{"name":"APP/WIDE","home":"east","in_reach":true,"subjects":["WIDE"],"moving_to":"west"}]""", JsonSerializer.Serialize(homes));
 
-        await system.AskAsync("ACCOUNT.STREAM.CANCEL_MOVE.SMALL.WIDE");
-        await regions.Servers["west", 0].WaitForLogAsync("has ended the move of stream SMALL/WIDE");
+        await system.AskAsync("ACCOUNT.STREAM.CANCEL_MOVE.APP.WIDE");
+        await regions.Servers["west", 0].WaitForLogAsync("has ended the move of stream APP/WIDE");
         Assert.Equal(0, (await regions.Servers["west", 0].GetPageAsync("/bayou/streams?search=WIDE")).GetProperty("total").GetInt32());
-        Assert.Equal(10129, CodeOf(await system.TryAskAsync("ACCOUNT.STREAM.CANCEL_MOVE.SMALL.WIDE")));
-        Assert.Contains("\"seq\":3", (await east.RequestAsync<string, string>("WIDE", "", cancellationToken: Cancellation)).Data, StringComparison.Ordinal);
+        Assert.Equal(10129, CodeOf(await system.TryAskAsync("ACCOUNT.STREAM.CANCEL_MOVE.APP.WIDE")));
+        Assert.Contains("\"seq\":7", (await east.RequestAsync<string, string>("WIDE", "", cancellationToken: Cancellation)).Data, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -277,7 +289,7 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         {
             Settings = $$"""
                 server_tags: [{{tag}}]
-                jetstream { store_dir: js, key: "the key of the {{name}}" }
+                jetstream { store_dir: js, max_memory_store: {{room}}, key: "the key of the {{name}}" }
                 system_account: SYS
                 accounts {
                   APP { jetstream: enabled, users: [{ user: app, password: app }] }

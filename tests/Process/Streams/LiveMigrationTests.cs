@@ -92,6 +92,28 @@ public sealed class LiveMigrationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Stream_is_not_copied_while_its_subjects_are_taken_or_its_account_has_no_room()
+    {
+        var old = await _servers.StartAsync(NatsServer, Accounts);
+        var (there, thereB) = (await _servers.ConnectAsync(old, "a"), await _servers.ConnectAsync(old, "b"));
+        await FillAsync(thereB, "LARGE", "", 1, 100);
+        var limited = Accounts.Replace("B { jetstream: enabled", "B { jetstream { max_file: 1000 }", StringComparison.Ordinal);
+        var server = await _servers.StartAsync(BayouServer, limited + MirrorOf(Logins, old));
+        var here = await _servers.ConnectAsync(server, "a");
+        await here.Connection.AskJetStreamAsync("STREAM.CREATE.RIVAL", """{"name":"RIVAL","subjects":["S.x"]}""");
+        await FillAsync(there, "S", "", 1, 3);
+
+        var status = (await MirrorAsync(server, "status")).Output;
+        Assert.Contains("subjects overlap", status, StringComparison.Ordinal);
+        Assert.Contains("its account has room for 1000", status, StringComparison.Ordinal);
+        await server.WaitForLogAsync("subjects overlap");
+        Assert.Contains("10059", (await here.Connection.RequestAsync("$JS.API.STREAM.INFO.S", [])).Text, StringComparison.Ordinal);
+
+        await here.Connection.AskJetStreamAsync("STREAM.DELETE.RIVAL");
+        await ExpectEqualAsync(there, here, "S");
+    }
+
+    [Fact]
     [Trait("Stage", "long")]
     public async Task Finish_is_refused_while_clients_use_the_old_server_or_it_cannot_be_asked()
     {

@@ -28,6 +28,19 @@ public sealed class BackupPinsTests
     }
 
     [Fact]
+    public async Task Pin_Stays_WhenItsLastExcerptIsEndedEarly()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        using var pins = PinsOf(fixture, fixture.Time);
+        await fixture.PublishAsync("s.1", "s.2");
+        await PinAsync(fixture, pins);
+        await fixture.RemoveAsync(2, "trimmed");
+        await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 0, static read => read with { Messages = read.Messages[..1], Last = 1 });
+        Assert.Equal(2UL, Assert.Single((await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after: 1))!.Messages).Sequence);
+        Assert.Equal(0, pins.Count);
+    }
+
+    [Fact]
     public async Task PinThatLacksMessagesOfItsState_CannotBeRead()
     {
         await using var fixture = await ConsumerFixture.StartAsync();

@@ -51,6 +51,13 @@ public sealed class ImportWriterTests : IDisposable
     }
 
     [Fact]
+    public void MessageThatIsLostAfterTheFirstReading_EndsTheImport()
+    {
+        _files.WriteSlice("foo", 1, new StoreBytes().AddMessage(1, [1], timestamp: 1).AddMessage(3, [3], timestamp: 1));
+        Assert.Throws<SourceException>(() => Import(measured: static extent => extent with { MessageCount = 3, MissingCount = 0 }));
+    }
+
+    [Fact]
     public void ReplySubjectThatNoRecordHolds_IsNamedInTheExtent()
     {
         _files.WriteSlice("foo", 1, new StoreBytes()
@@ -172,7 +179,7 @@ public sealed class ImportWriterTests : IDisposable
         return new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span;
     }
 
-    private List<ChannelExtent> Import(ChannelLimits? limits = null, long now = 0)
+    private List<ChannelExtent> Import(ChannelLimits? limits = null, long now = 0, Func<ChannelExtent, ChannelExtent>? measured = null)
     {
         var source = _files.Open();
         using var store = StoreFixture.Open(_disk);
@@ -185,11 +192,12 @@ public sealed class ImportWriterTests : IDisposable
             writer.AddClient(client);
         }
 
+        writer.ReserveNames(source.Channels.Select(static channel => channel.Name));
         var extents = new List<ChannelExtent>();
         foreach (var channel in source.Channels)
         {
             extents.Add(ChannelExtent.Measure(channel, limits ?? new ChannelLimits(), now, _files.Damage.Add));
-            writer.AddChannel(channel, extents[^1], _files.Damage.Add);
+            writer.AddChannel(channel, measured?.Invoke(extents[^1]) ?? extents[^1], _files.Damage.Add);
         }
 
         writer.Complete();
