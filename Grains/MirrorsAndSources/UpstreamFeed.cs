@@ -16,6 +16,9 @@ namespace Bayou.Grains.MirrorsAndSources;
 /// </summary>
 internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
 {
+    /// <summary>Is added to <see cref="CopyMarks.Ahead"/>, so that a clock that is ahead costs few entries of the log.</summary>
+    private static readonly TimeSpan AheadMargin = TimeSpan.FromMilliseconds(100);
+
     private CopyMarks _marks;
 
     /// <summary>No message that was copied is newer than this; 0 if that is not known.</summary>
@@ -43,7 +46,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         await channel.QueryStreamAsync(static _ => true);
         _marks = await channel.QueryAsync(machine => CopyMarks.Read(machine.Sources, Key));
         var (after, timestamp) = await BeginAsync(_marks);
-        _lastTimestamp = Math.Max(_lastTimestamp, timestamp);
+        _lastTimestamp = Math.Max(_lastTimestamp, timestamp == 0 ? 0 : Math.Max(timestamp, _marks.Ahead));
         var isNew = after == 0 && _marks.From == 0;
         var (origin, isDirect) = (reader.Origin, reader is { Origin.IsLocal: true, External: null });
         after = isNew && origin.StartSequence > 0 ? origin.StartSequence - 1 : after;
@@ -158,7 +161,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
     /// <summary>Goes on behind a sequence of an origin that was replaced, and says so.</summary>
     private async Task BeginAgainAsync(StreamIncarnation found, ulong resume, long newest)
     {
-        await MarkAsync(tail => _marks with { Origin = found, PassedTo = resume, From = tail.Messages.NextSequence, Newest = newest, First = 0 }, resume);
+        await MarkAsync(tail => new CopyMarks(found, PassedTo: resume, From: tail.Messages.NextSequence) { Newest = newest }, resume);
         _lastTimestamp = 0;
         channel.Report(new StreamEvent(stream.Name, StreamEventKind.OriginReplaced, reader.Origin.Name, resume + 1));
     }
@@ -170,11 +173,10 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         var offered = await SortAsync(excerpt, step);
         await ReportBeforePassingAsync(excerpt, step, after, end);
         await PassAsync(step.PassedTo);
-        if (reader.External is not null && excerpt.Messages.Length > 0)
+        if (excerpt.Messages.Length > 0)
         {
             // Before the messages: a time that is too late only costs a second request, while one too early would show a replaced origin.
-            var newest = Math.Max(_marks.Newest, excerpt.Messages.Max(static message => message.Timestamp));
-            await MarkAsync(_marks with { Newest = newest, First = _marks.First > 0 ? _marks.First : excerpt.Messages[0].Sequence });
+            await MarkAsync(WithTimesOf(excerpt.Messages));
         }
 
         step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
@@ -189,6 +191,20 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         }
 
         return step;
+    }
+
+    /// <summary>The marks with the times of messages that are about to be stored, where the stream itself will not show them.</summary>
+    private CopyMarks WithTimesOf(StoredMessage[] messages)
+    {
+        var (marks, newest) = (_marks, messages.Max(static message => message.Timestamp));
+        if (reader.External is not null)
+        {
+            marks = marks with { Newest = Math.Max(marks.Newest, newest), First = marks.First > 0 ? marks.First : messages[0].Sequence };
+        }
+
+        // A source stores its own time. If that is earlier, the origin's messages would look like new ones after a restore or a move.
+        var isAhead = stream.Mirror is null && newest > Math.Max(channel.NowNanoseconds, marks.Ahead);
+        return isAhead ? marks with { Ahead = UnixTime.Add(newest, AheadMargin) } : marks;
     }
 
     /// <summary>

@@ -24,6 +24,9 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>For an external origin: the first sequence that was offered to the copy; 0 before that. A start option leaves earlier ones.</summary>
     public ulong First { get; init; }
 
+    /// <summary>For a source whose origin's clock was ahead: no message that was copied is newer than both this and its copy; 0 if it never was.</summary>
+    public long Ahead { get; init; }
+
     public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);
 
     public static CopyMarks Read(IReadOnlyDictionary<string, ulong> logged, string key) => new(
@@ -33,6 +36,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     {
         Newest = (long)logged.GetValueOrDefault($"{key}\nnewest"),
         First = logged.GetValueOrDefault($"{key}\nfirst"),
+        Ahead = (long)logged.GetValueOrDefault($"{key}\nahead"),
     };
 
     /// <summary>The records that replace the <paramref name="logged"/> marks. Those for an external origin are left out while they are unused.</summary>
@@ -44,6 +48,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         new() { Source = $"{key}\nfrom", Sequence = From },
         .. Newest == 0 && logged.Newest == 0 && From == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
         .. First == 0 && logged.First == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nfirst", Sequence = First }],
+        .. Ahead == 0 && logged.Ahead == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nahead", Sequence = (ulong)Ahead }],
     ];
 }
 

@@ -1,6 +1,8 @@
 using System.Reflection;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.MirrorsAndSources;
+using Bayou.Records;
 using Bayou.Unit.Grains.Consumers;
 using Xunit;
 
@@ -19,28 +21,66 @@ public sealed class SourceFeedTests
         {
             await using var fixture = await ConsumerFixture.StartAsync();
             var queue = new CrashingQueue(jobs, crashAt);
-            var grains = DispatchProxy.Create<IGrainFactory, QueueGrains>();
-            ((QueueGrains)grains).Queue = queue;
-            var stream = fixture.Channel.Stream! with { MaxMessageBytes = 3, Sources = [new StreamSource { Name = "Q" }] };
-            await fixture.Channel.Replica.QueryAsync(() =>
-            {
-                fixture.Channel.Follow(stream);
-                return true;
-            });
+            await AddSourceAsync(fixture);
             while (!queue.IsRead)
             {
-                var reader = new UpstreamReader("S", stream.Sources[0], grains, fixture.Time, static _ => true, static _ => { });
-                var feed = new SourceFeed(fixture.Channel, stream, reader, fixture.Time, deduplicates: false);
-                await Assert.ThrowsAsync<InvalidDataException>(() => feed.RunAsync(ConsumerFixture.Cancellation));
-
-                // The feed may have ended on the store's own thread.
-                await Task.Yield();
+                await RunFeedAsync(fixture, request => Task.FromResult(queue.Copy(request)));
             }
 
             Assert.Equal(jobs.Split(' ').Where(static job => job == "large"), queue.Left);
             Assert.Equal(jobs.Split(' ').Count(static job => job is not ("large" or "|")), (int)fixture.Channel.LastSequence);
             hasCrashed = queue.Requests >= crashAt;
         }
+    }
+
+    /// <summary>A restore or a move gives the origin another group. The source then compares times, to find what the two have in common.</summary>
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public async Task OriginInAnotherGroup_IsNotCopiedAgain_WhateverItsClockSays(int hoursAhead)
+    {
+        await using var origin = await ConsumerFixture.StartAsync();
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (filling, time) = (new StreamCopy(origin.Channel), UnixTime.Add(fixture.Channel.NowNanoseconds, TimeSpan.FromHours(hoursAhead)));
+        await filling.BeginAsync();
+        await AddSourceAsync(fixture);
+        for (var group = 1UL; group <= 3; group++)
+        {
+            time = UnixTime.Add(time, TimeSpan.FromSeconds(1));
+            await filling.AppendAsync([new StoredMessage(group, time, "s.job", [], [])]);
+            await origin.Channel.Replica.QueryAsync(static () => true);
+            var incarnation = new StreamIncarnation(group, Created: 1);
+            await RunFeedAsync(fixture, async request =>
+                request.Report!.Origin != incarnation ? await StreamExcerpts.IntroduceAsync(origin.Channel, incarnation, request.Report, request.After)
+                : request.After < origin.Channel.LastSequence ? StreamExcerpts.Read(origin.Channel, request.After, []) with { Origin = incarnation }
+                : throw new InvalidDataException("There is nothing more."));
+            Assert.Equal(group, await fixture.Channel.QueryAsync(static machine => machine.LastSequence));
+        }
+    }
+
+    private static Task<bool> AddSourceAsync(ConsumerFixture fixture) => fixture.Channel.Replica.QueryAsync(() =>
+    {
+        fixture.Channel.Follow(fixture.Channel.Stream! with { MaxMessageBytes = 3, Sources = [new StreamSource { Name = "Q" }] });
+        return true;
+    });
+
+    /// <summary>Runs a feed, as a new leader would, until the origin ends it with an <see cref="InvalidDataException"/>.</summary>
+    private static async Task RunFeedAsync(ConsumerFixture fixture, Func<ExcerptRequest, Task<StreamExcerpt>> copy)
+    {
+        var (grains, stream) = (DispatchProxy.Create<IGrainFactory, QueueGrains>(), fixture.Channel.Stream!);
+        ((QueueGrains)grains).Copy = copy;
+        var reader = new UpstreamReader("S", stream.Sources[0], grains, fixture.Time, static _ => true, static _ => { });
+        var feed = new SourceFeed(fixture.Channel, stream, reader, fixture.Time, deduplicates: false);
+        await Assert.ThrowsAsync<InvalidDataException>(async () =>
+        {
+            while (true)
+            {
+                await feed.RunAsync(ConsumerFixture.Cancellation);
+            }
+        });
+
+        // The feed may have ended on the store's own thread.
+        await Task.Yield();
     }
 
     /// <summary>A work queue whose answers end at each bar, and which fails one request. It ends the feed when that has read everything.</summary>
@@ -91,7 +131,7 @@ public sealed class SourceFeedTests
     /// <summary>Stands for the grain factory, the grain of all streams, and the grain of the queue.</summary>
     public class QueueGrains : DispatchProxy
     {
-        internal object? Queue { get; set; }
+        internal Func<ExcerptRequest, Task<StreamExcerpt>>? Copy { get; set; }
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
@@ -100,10 +140,10 @@ public sealed class SourceFeedTests
                 case nameof(IStreamsGrain.FindAsync):
                     return Task.FromResult<StreamSettings?>(new StreamSettings { Name = "Q", Channel = "*Q" });
                 case nameof(IStreamGrain.CopyAsync):
-                    return Task.FromResult<StreamExcerpt?>(((CrashingQueue)Queue!).Copy((ExcerptRequest)args![0]!));
+                    return Copy!((ExcerptRequest)args![0]!);
                 default:
                     var grain = (QueueGrains)Create(targetMethod.ReturnType, typeof(QueueGrains));
-                    grain.Queue = Queue;
+                    grain.Copy = Copy;
                     return grain;
             }
         }
