@@ -22,12 +22,12 @@ public enum LoadVerdict
 {
     Equal,
 
-    /// <summary>It has another last sequence.</summary>
+    /// <summary>The stream has another last sequence.</summary>
     OtherEnd,
 
-    /// <summary>It has the same last sequence, and fewer messages.</summary>
+    /// <summary>The stream has the same last sequence, and fewer messages.</summary>
     Fewer,
 
-    /// <summary>It has the same last sequence, and more messages.</summary>
+    /// <summary>The stream has the same last sequence, and more messages.</summary>
     More,
 }
