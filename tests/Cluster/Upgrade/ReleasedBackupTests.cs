@@ -46,7 +46,7 @@ public sealed class ReleasedBackupTests(ITestOutputHelper output)
     [InlineData(ReleasedServer.Second)]
     [InlineData(ReleasedServer.Third)]
     [InlineData(ReleasedServer.Fourth)]
-    public async Task Backup_with_overlapping_batches_is_verified_and_restored(string release)
+    public async Task Backup_of_a_compacted_bucket_is_verified_and_restored(string release)
     {
         using var directory = new TemporaryDirectory();
         var (program, file, generations) = (await ReleasedServer.GetProgramAsync(release), directory.File("backup"), directory.File("generations"));
@@ -56,7 +56,9 @@ public sealed class ReleasedBackupTests(ITestOutputHelper output)
             await FillChannelAsync(old);
             await using var nats = await NatsConnection.ConnectAsync(old.Port);
             await FillStreamsAsync(nats);
-            for (var round = 1; round == 1 || !HasOverlap(file); round++)
+
+            // This traffic makes only the fourth release write batches that overlap.
+            for (var round = 1; round == 1 || (release == ReleasedServer.Fourth && !HasOverlap(file)); round++)
             {
                 Assert.True(round <= MaxRounds, "No backup of the released server has overlapping batches.");
                 output.WriteLine($"Round {round}");
