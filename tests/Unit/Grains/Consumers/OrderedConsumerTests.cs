@@ -187,6 +187,43 @@ public sealed class OrderedConsumerTests
     }
 
     [Fact]
+    public async Task LetterOfAJobThatTheFilterHasDropped_IsNotSentAgain()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        var dead = await CreateDeadAsync(fixture);
+        var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        await fixture.Consumers.PutAsync(settings with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+
+        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        Assert.Equal(ConsumerOutcome.Unavailable, change.Outcome);
+        Assert.Contains("no longer matches", change.Reason, StringComparison.Ordinal);
+        await fixture.AssertMessagesAsync(1);
+    }
+
+    [Theory]
+    [InlineData(0UL)]
+    [InlineData(1UL)]
+    public async Task Reset_WaitsForTheLetterOfAMessageThatTheFilterHasDropped(ulong sequence)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var settings = Plain with { DeadLetters = "DEAD" };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1);
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended)], isConfirmed: true);
+        await fixture.Consumers.PutAsync(settings with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        Assert.Equal(ConsumerOutcome.Unavailable, (await fixture.Consumers.ResetAsync("c", sequence)).Outcome);
+
+        await CreateDeadAsync(fixture);
+        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
+        Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.ResetAsync("c", sequence)).Outcome);
+    }
+
+    [Fact]
     public async Task LetterThatIsSentAgain_StaysUntilItsAck_AlsoUnderANewLeader()
     {
         await using var fixture = await ConsumerFixture.StartAsync();

@@ -91,13 +91,51 @@ public sealed class SplitQueueTests
         await fixture.AssertMessagesAsync();
     }
 
-    private static async Task<ConsumerFixture> NarrowAsync(string order)
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("subject", false)]
+    [InlineData("subject", true)]
+    public async Task JobThatFailsItsLastDelivery_GoesToTheOtherConsumer_AndIsNoDeadLetterToo(string order, bool isRefused)
+    {
+        await using var fixture = await NarrowAsync(Whole with { OrderBy = order, MaxDeliveries = 1, DeadLetters = "DEAD" });
+        await fixture.CreateAsync(Other);
+        if (isRefused)
+        {
+            await AnswerAsync(fixture, new(1, AckMeaning.Again, Deliveries: 1));
+        }
+
+        await CountAfterAsync(fixture, 11 * Minute);
+        Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
+        Assert.Empty(fixture.Inboxes.GivenUp);
+
+        fixture.Lead();
+        Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 11 * Minute));
+        Assert.Empty(fixture.Inboxes.GivenUp);
+        Assert.Equal(0, (await (await fixture.Consumers.FindAsync("c"))!.InspectAsync()).DeadLetters!.UnstoredCount);
+    }
+
+    /// <summary>A gateway checks this too, but another request can take the subject between its check and its update.</summary>
+    [Fact]
+    public async Task FilterThatIsPutBack_IsRefusedWhileAnotherConsumerHasTheSubject()
+    {
+        await using var fixture = await NarrowAsync(order: "");
+        await fixture.CreateAsync(Other);
+        Assert.Equal(ConsumerOutcome.FiltersTaken, (await fixture.Consumers.PutAsync(Whole with { Config = [2] }, ConsumerIntent.Update)).Outcome);
+
+        var wider = Whole with { Filters = ["s.a", "s.c"], Config = [3] };
+        Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(wider, ConsumerIntent.Update)).Outcome);
+    }
+
+    private static Task<ConsumerFixture> NarrowAsync(string order) => NarrowAsync(Whole with { OrderBy = order });
+
+    private static async Task<ConsumerFixture> NarrowAsync(ConsumerSettings whole)
     {
         var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
         await fixture.PublishAsync("s.b");
-        await fixture.CreateAsync(Whole with { OrderBy = order });
+        await fixture.CreateAsync(whole);
         await fixture.Inboxes["to"].ReceiveAsync(1);
-        await fixture.Consumers.PutAsync(Whole with { OrderBy = order, Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         return fixture;
     }
 
