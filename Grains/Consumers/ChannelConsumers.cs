@@ -113,6 +113,12 @@ internal sealed partial class ChannelConsumers(
                     return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: reason);
                 }
 
+                // Another request may have taken the subjects since the gateway's check. A copying server's consumer is not checked there either.
+                if (settings.Acks == ConsumerAcks.Explicit && !existing.Settings.Filters.SequenceEqual(settings.Filters) && await IsTakenAsync(settings))
+                {
+                    return new ConsumerChange(ConsumerOutcome.FiltersTaken);
+                }
+
                 existing = await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
             }
 
@@ -130,7 +136,7 @@ internal sealed partial class ChannelConsumers(
             return new ConsumerChange(ConsumerOutcome.TooMany);
         }
 
-        if (channel.Stream?.Retention == StreamRetention.WorkQueue && await IsTakenAsync(settings.Filters))
+        if (await IsTakenAsync(settings))
         {
             return new ConsumerChange(ConsumerOutcome.FiltersTaken);
         }
@@ -342,9 +348,9 @@ internal sealed partial class ChannelConsumers(
         }
     }
 
-    /// <summary>Whether another consumer of a work queue has a filter that overlaps these filters.</summary>
-    private Task<bool> IsTakenAsync(string[] filters) =>
-        channel.QueryStreamAsync(stream => stream.Interest?.IsTaken(SubjectFilter.Of(filters) ?? SubjectFilter.All) == true);
+    /// <summary>Whether another consumer of a work queue has a filter that overlaps the filters of this one.</summary>
+    private async Task<bool> IsTakenAsync(ConsumerSettings settings) => channel.Stream?.Retention == StreamRetention.WorkQueue
+        && await channel.QueryStreamAsync(stream => stream.Interest?.IsTaken(SubjectFilter.Of(settings.Filters) ?? SubjectFilter.All, settings.Name) == true);
 
     private async Task<List<ConsumerSettings>> ListAsync()
     {

@@ -62,6 +62,11 @@ internal sealed partial class ConsumerDelivery
             return RefuseResend($"{_resent.Count} letters that were sent again wait for their acks");
         }
 
+        if (IsOfWorkQueue && IsBesideFilter(origin.Sequence))
+        {
+            return RefuseResend("its job is still in the queue, and the consumer's filter no longer matches its subject");
+        }
+
         var (sequence, isAcknowledged) = (origin.Sequence, false);
         if (!await ReviveAsync(origin.Sequence, origin.Timestamp))
         {

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Consumers;
 
@@ -13,7 +14,7 @@ internal sealed partial class ConsumerDelivery
     /// <summary>How often to check whether the worker of another consumer has answered.</summary>
     private static readonly long HandOverPause = TimeSpan.FromMilliseconds(50).Ticks;
 
-    /// <summary>Jobs that were due for redelivery beside the filter; null until there is one.</summary>
+    /// <summary>Jobs beside the filter whose deliveries have failed; null until there is one.</summary>
     private HashSet<ulong>? _leftJobs;
 
     /// <summary>Shared by the consumers of a stream; null for a consumer that stands alone.</summary>
@@ -27,17 +28,32 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Whether a job was held or delivered under an earlier filter, and may belong to another consumer by now.</summary>
     private bool IsLeftToOthers(in Record record) => IsOfWorkQueue && _matches?.Filter.Matches(Channel.Subjects.Of(record)) == false;
 
-    /// <summary>Drops a job that is due for redelivery if it is beside the filter. An ack of all would take it along, so such a consumer keeps it.</summary>
-    private bool TryLeave(in Record record)
+    /// <summary>Whether a message was delivered under an earlier filter, and the present one leaves it out. Only such old messages are read for that.</summary>
+    private bool IsBesideFilter(ulong sequence)
     {
-        if (record.Sequence > PassedTo || Settings.Acks != ConsumerAcks.Explicit || !IsLeftToOthers(record))
+        try
+        {
+            return sequence <= PassedTo && !IsStopped && _matches is { } matches && TryRead(_reader, sequence, out var record)
+                && !matches.Filter.Matches(Channel.Subjects.Of(record));
+        }
+        catch (UnreadableException)
+        {
+            // The segment is being repaired. Until then the message counts as this consumer's.
+            return false;
+        }
+    }
+
+    /// <summary>Drops a job whose delivery has failed if it is beside the filter. An ack of all would take it along, so such a consumer keeps it.</summary>
+    private bool TryLeave(ulong sequence)
+    {
+        if (sequence > PassedTo || !IsOfWorkQueue || Settings.Acks != ConsumerAcks.Explicit || !IsBesideFilter(sequence))
         {
             return false;
         }
 
-        (_leftJobs ??= []).Add(record.Sequence);
-        _plan.End(record.Sequence);
-        _order?.Finish(record.Sequence);
+        (_leftJobs ??= []).Add(sequence);
+        _plan.End(sequence);
+        _order?.Finish(sequence);
         return true;
     }
 

@@ -295,10 +295,10 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return Progress is not { } progress || await progress.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
     });
 
-    /// <summary>The first message before a sequence whose dead letter is not stored yet; 0 for none.</summary>
+    /// <summary>The first message whose dead letter is not stored yet, and that a reset to a sequence would not deliver again; 0 for none.</summary>
     public Task<ulong> FindOwedLetterAsync(ulong before) => Executor.RunAsync(() => Task.FromResult(
         _plan.Failed.GivenUp.FirstOrDefault(sequence =>
-            HasDeadLetters && sequence < before && !_plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence))));
+            HasDeadLetters && !_plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence) && (sequence < before || IsBesideFilter(sequence)))));
 
     /// <summary>The consumer's position and counts.</summary>
     public Task<ConsumerStats> InspectAsync() => Executor.RunAsync(() => Task.FromResult(Inspect()));
@@ -498,7 +498,11 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _nextAt = null;
         foreach (var sequence in _plan.Expire(now))
         {
-            OnGivenUp(sequence);
+            // A dead letter would take the job from the consumer that has its subject now.
+            if (!TryLeave(sequence))
+            {
+                OnGivenUp(sequence);
+            }
         }
 
         // A stream that is being restored gets its retention only when it opens.
@@ -662,6 +666,11 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver, or if the pace holds it back.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)
     {
+        if (TryLeave(sequence))
+        {
+            return true;
+        }
+
         if (!TryRead(_reader, sequence, out var record))
         {
             Pass(sequence);
@@ -669,7 +678,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             return true;
         }
 
-        return TryLeave(record) || (!HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes));
+        return !HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes);
     }
 
     /// <summary>Delivers a message that is already read, with its count of deliveries and the number of other messages that wait for their keys.</summary>

@@ -78,8 +78,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>Whether a consumer or a copying stream wants messages of a subject.</summary>
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
 
-    /// <summary>Whether a consumer wants some of the messages that a filter matches.</summary>
-    public bool IsTaken(SubjectFilter filter) => Needs.FindOverlapping(filter).Any(static need => need.Subscription?.Consumer is not null);
+    /// <summary>Whether a consumer, other than the named one, wants some of the messages that a filter matches.</summary>
+    public bool IsTaken(SubjectFilter filter, string? except = null) =>
+        Needs.FindOverlapping(filter).Any(need => need.Subscription is { Consumer: not null } consumer && consumer.DurableName != except);
 
     /// <summary>Notes what an entry that is about to be applied would make unknown.</summary>
     public void OnApplying(ChannelCommand command)
