@@ -8,9 +8,9 @@ public enum EndReason
     /// <summary>A write has failed for lack of space.</summary>
     FullDisk,
 
-    /// <summary>It refuses its configuration at the start.</summary>
+    /// <summary>The server refuses its configuration at the start.</summary>
     WrongSettings,
 
-    /// <summary>It has been removed from its cluster, and stops in good order.</summary>
+    /// <summary>The server has been removed from its cluster, and stops in good order.</summary>
     Removal,
 }
