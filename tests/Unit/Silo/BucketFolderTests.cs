@@ -98,4 +98,46 @@ public sealed class BucketFolderTests : IDisposable
         _s3.BrokenDownloads = 4;
         await Assert.ThrowsAsync<BackupNotReadException>(() => new BackupRepository(_folder).OpenAsync("2026-01-31T140000Z"));
     }
+
+    [Fact]
+    public async Task DownloadThatGoesSilent_IsTriedAgain()
+    {
+        _s3.Store("folder/piece", [1, 2, 3], owner: null);
+        _s3.SilentDownloads = 3;
+        Assert.Equal([1, 2, 3], await _folder.ReadAsync("piece"));
+    }
+
+    /// <summary>A backup that waited for ever would go on renewing its lock, and so keep all later ones out.</summary>
+    [Theory]
+    [InlineData("list")]
+    [InlineData("read")]
+    [InlineData("write")]
+    [InlineData("delete")]
+    [InlineData("lock")]
+    [InlineData("unlock")]
+    public async Task RequestWithoutAnAnswer_Fails(string request)
+    {
+        var held = request == "unlock" ? await _folder.LockAsync() : null;
+        _s3.IsSilent = true;
+        var asked = request switch
+        {
+            "list" => _folder.ListAsync("pieces"),
+            "read" => _folder.ReadAsync("piece"),
+            "write" => _folder.WriteAsync("piece", new byte[1]),
+            "delete" => _folder.DeleteAsync("piece"),
+            "lock" => _folder.LockAsync(),
+            _ => held!.DisposeAsync().AsTask(),
+        };
+        Assert.Contains("has not ended within", (await Assert.ThrowsAsync<IOException>(() => asked)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public async Task List_HasAllPages(int count)
+    {
+        var names = Enumerable.Range(0, count).Select(static number => $"pieces/{number}").ToList();
+        names.ForEach(name => _s3.Store($"folder/{name}", [], owner: null));
+        Assert.Equal(names, (await _folder.ListAsync("pieces")).Keys.Order(StringComparer.Ordinal));
+    }
 }

@@ -40,6 +40,27 @@ public sealed class BackupPinsTests
         Assert.Equal(0, pins.Count);
     }
 
+    /// <summary>An atomic batch may be larger than an answer to another region or another server can be.</summary>
+    [Fact]
+    public async Task LargeBatch_IsReadInExcerptsOfTheUsualSize()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        using var pins = PinsOf(fixture, fixture.Time);
+        await fixture.PublishAsync([.. Enumerable.Range(1, 2500).Select(static number => $"s.{number}")]);
+        await fixture.RemoveAsync(1001, "deleted");
+        await PinAsync(fixture, pins);
+        List<ulong> read = [];
+        for (var after = 0UL; pins.Count > 0;)
+        {
+            var excerpt = (await pins.ReadExcerptAsync(Backup, fixture.Channel.Group, after))!;
+            Assert.InRange(excerpt.Messages.Length, 1, 1000);
+            read.AddRange(excerpt.Messages.Select(static message => message.Sequence));
+            after = excerpt.Last;
+        }
+
+        Assert.Equal(Enumerable.Range(1, 2500).Where(static number => number != 1001).Select(static number => (ulong)number), read);
+    }
+
     [Fact]
     public async Task PinThatLacksMessagesOfItsState_CannotBeRead()
     {

@@ -1,4 +1,6 @@
 using System.Reflection;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Loading;
 using Xunit;
@@ -66,10 +68,28 @@ public sealed class StreamLoaderTests
         Assert.Equal(StreamPhase.Migrating, _target.Stream.Phase);
     }
 
-    /// <summary>Stands for the grain factory and the grain of all streams.</summary>
+    /// <summary>Two commands may finish one live copy. An open stream of interest drops the messages of a consumer that is deleted.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task CopyThatAnotherLoaderHasOpened_KeepsItsConsumers_AndStaysOpen(bool isOpened)
+    {
+        var loader = StreamLoader.Resume(_target, _grains, TimeProvider.System, Copy, group: 7);
+        _target.Stream = (isOpened ? Open : Copy) with { Group = 7 };
+        var deletion = await Record.ExceptionAsync(() => loader.DeleteConsumerAsync("c"));
+        var change = await Record.ExceptionAsync(() => loader.ChangeAsync(Copy));
+
+        Assert.Equal(isOpened ? 0 : 1, ((Finder)_grains).DeletedConsumers.Count);
+        Assert.Equal(isOpened ? StreamPhase.Open : StreamPhase.Migrating, _target.Stream.Phase);
+        Assert.Equal((isOpened, isOpened), (deletion is InvalidDataException, change is InvalidDataException));
+    }
+
+    /// <summary>Stands for the grain factory, the grain of all streams, and the stream's leader.</summary>
     public class Finder : DispatchProxy
     {
         internal Func<StreamSettings?> Find { get; set; } = static () => null;
+
+        internal List<string> DeletedConsumers { get; private set; } = [];
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
@@ -78,8 +98,19 @@ public sealed class StreamLoaderTests
                 return Task.FromResult((bool)args![1]! ? Find() : throw new InvalidOperationException("The loader needs the group."));
             }
 
+            if (targetMethod.Name == nameof(IChannelGrain.PurgeAsync))
+            {
+                return Task.FromResult(new ChannelChange { Outcome = ChannelChangeOutcome.Done });
+            }
+
+            if (targetMethod.Name == nameof(IStreamGrain.DeleteConsumerAsync))
+            {
+                DeletedConsumers.Add((string)args![0]!);
+                return Task.FromResult<bool?>(true);
+            }
+
             var grain = (Finder)Create(targetMethod.ReturnType, typeof(Finder));
-            grain.Find = Find;
+            (grain.Find, grain.DeletedConsumers) = (Find, DeletedConsumers);
             return grain;
         }
     }
