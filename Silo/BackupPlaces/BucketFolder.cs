@@ -18,19 +18,20 @@ internal sealed class BucketFolder : IBackupFolder
     private readonly AmazonS3Client _s3;
     private readonly TimeProvider _time;
     private readonly CancellationToken _cancellation;
+    private readonly BucketRequests _requests;
     private readonly string _bucket;
     private readonly string _prefix;
     private BucketLock? _lock;
 
     /// <param name="url">Such as <c>s3://bucket/folder</c>.</param>
     /// <param name="s3">The client, which ends with this folder.</param>
-    /// <param name="time">The clock of the lock.</param>
+    /// <param name="time">The clock of the lock and of the requests.</param>
     /// <param name="cancellation">Ends transfers at once, so that the lock can be given up before the process ends.</param>
     public BucketFolder(string url, AmazonS3Client s3, TimeProvider time, CancellationToken cancellation)
     {
         var parts = url[Scheme.Length..].Split('/', 2);
         (_bucket, _prefix) = (parts[0], parts is [_, var path] && path.Trim('/') is { Length: > 0 } folder ? folder + "/" : "");
-        (_s3, _time, _cancellation) = (s3, time, cancellation);
+        (_s3, _time, _cancellation, _requests) = (s3, time, cancellation, new BucketRequests(time, cancellation));
     }
 
     public static BucketFolder Open(string url, CancellationToken cancellation)
@@ -58,12 +59,14 @@ internal sealed class BucketFolder : IBackupFolder
     public Task<Dictionary<string, long>> ListAsync(string folder) => CallAsync(folder, async () =>
     {
         var files = new Dictionary<string, long>(StringComparer.Ordinal);
-        var pages = _s3.Paginators.ListObjectsV2(new ListObjectsV2Request { BucketName = _bucket, Prefix = $"{_prefix}{folder}/" }).Responses;
-        await foreach (var page in pages.WithCancellation(_cancellation))
+        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = $"{_prefix}{folder}/" };
+        do
         {
+            var page = await _requests.SendAsync(end => _s3.ListObjectsV2Async(request, end));
             page.S3Objects?.ForEach(file => files[file.Key[_prefix.Length..]] = file.Size ?? 0);
+            request.ContinuationToken = page.NextContinuationToken;
         }
-
+        while (!string.IsNullOrEmpty(request.ContinuationToken));
         return files;
     });
 
@@ -73,16 +76,19 @@ internal sealed class BucketFolder : IBackupFolder
         {
             try
             {
-                using var answer = await _s3.GetObjectAsync(_bucket, _prefix + name, _cancellation);
-                using var bytes = new MemoryStream();
-                await answer.ResponseStream.CopyToAsync(bytes, _cancellation);
-                return bytes.ToArray();
+                using var answer = await _requests.SendAsync(end => _s3.GetObjectAsync(_bucket, _prefix + name, end));
+                return await _requests.TransferAsync(answer.ContentLength, async end =>
+                {
+                    using var bytes = new MemoryStream();
+                    await answer.ResponseStream.CopyToAsync(bytes, end);
+                    return bytes.ToArray();
+                });
             }
             catch (AmazonS3Exception exception) when (exception.ErrorCode == "NoSuchKey")
             {
                 return null;
             }
-            catch (IOException exception)
+            catch (Exception exception) when (exception is IOException or TimeoutException)
             {
                 if (downloads == MaxDownloads)
                 {
@@ -95,15 +101,15 @@ internal sealed class BucketFolder : IBackupFolder
     public Task WriteAsync(string name, ReadOnlyMemory<byte> bytes) => CallAsync(name, () =>
     {
         _lock?.Check();
-        return _s3.PutObjectAsync(
+        return _requests.TransferAsync(bytes.Length, end => _s3.PutObjectAsync(
             new PutObjectRequest { BucketName = _bucket, Key = _prefix + name, InputStream = new MemoryStream(bytes.ToArray()), UseChunkEncoding = false },
-            _cancellation);
+            end));
     });
 
     public Task DeleteAsync(string name) => CallAsync(name, () =>
     {
         _lock?.Check();
-        return _s3.DeleteObjectAsync(_bucket, _prefix + name, _cancellation);
+        return _requests.SendAsync(end => _s3.DeleteObjectAsync(_bucket, _prefix + name, end));
     });
 
     public Task<IAsyncDisposable> LockAsync() => CallAsync<IAsyncDisposable>(LockName, async () =>

@@ -23,6 +23,9 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     /// <summary>A lock that has not been renewed for this long belongs to a backup that was killed.</summary>
     private static readonly TimeSpan LockTime = TimeSpan.FromMinutes(5);
 
+    /// <summary>No signal ends these requests, since the lock is given up after one.</summary>
+    private readonly BucketRequests _requests = new(time, CancellationToken.None);
+
     private readonly string _owner = Chance.NewGuid().ToString("N");
     private PeriodicTimer? _timer;
     private Task _renewing = Task.CompletedTask;
@@ -78,7 +81,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
 
         try
         {
-            await s3.DeleteObjectAsync(bucket, key);
+            await _requests.SendAsync(end => s3.DeleteObjectAsync(bucket, key, end));
         }
         catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.Forbidden)
         {
@@ -119,7 +122,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     {
         try
         {
-            return await s3.GetObjectMetadataAsync(bucket, key);
+            return await _requests.SendAsync(end => s3.GetObjectMetadataAsync(bucket, key, end));
         }
         catch (AmazonS3Exception exception) when (exception.StatusCode == HttpStatusCode.NotFound)
         {
@@ -144,7 +147,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
         request.Metadata[OwnerField] = owner;
         try
         {
-            await s3.PutObjectAsync(request);
+            await _requests.SendAsync(end => s3.PutObjectAsync(request, end));
             return true;
         }
         catch (AmazonS3Exception exception) when (exception.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict
@@ -157,7 +160,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
             // Some servers support conditional writes only for new objects. There the preceding check of the owner must suffice.
             request.IfMatch = null;
             request.InputStream = new MemoryStream(content);
-            await s3.PutObjectAsync(request);
+            await _requests.SendAsync(end => s3.PutObjectAsync(request, end));
             return true;
         }
     }
