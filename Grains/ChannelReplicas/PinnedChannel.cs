@@ -81,16 +81,26 @@ internal sealed class PinnedChannel(string channel, byte[] state, IPinnedMessage
                 break;
             }
 
+            var last = Math.Min(batch.LastSequence, machine.LastSequence);
             foreach (var record in batch)
             {
-                if (record.Sequence > after && !record.IsSkipped && machine.Holds(record.Sequence))
+                if (record.Sequence <= after || record.IsSkipped || !machine.Holds(record.Sequence))
                 {
-                    found.Add(StreamExcerpts.ToMessage(record, subjects));
-                    bytes += record.Headers.Length + record.Payload.Length;
+                    continue;
                 }
+
+                // An atomic batch may be larger than an answer to another server can be.
+                if (found.Count == MaxExcerptMessages || bytes >= ExcerptBytes)
+                {
+                    last = record.Sequence - 1;
+                    break;
+                }
+
+                found.Add(StreamExcerpts.ToMessage(record, subjects));
+                bytes += record.Headers.Length + record.Payload.Length;
             }
 
-            after = Math.Min(batch.LastSequence, machine.LastSequence);
+            after = last;
         }
 
         var pending = machine.CountMessages(after + 1, machine.LastSequence);
