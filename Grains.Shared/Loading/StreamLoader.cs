@@ -116,7 +116,12 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
         }
     }
 
-    public Task DeleteConsumerAsync(string name) => CallAsync(leader => leader.DeleteConsumerAsync(name));
+    /// <summary>Deletes a consumer of the closed stream. An open stream of interest would drop the messages that it has yet to read.</summary>
+    public Task DeleteConsumerAsync(string name) => CallAsync(async leader =>
+    {
+        await RequireClosedAsync();
+        return await leader.DeleteConsumerAsync(name);
+    });
 
     public async Task<StreamStats> InspectAsync(StreamQuestion question)
     {
@@ -141,7 +146,11 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
     }
 
     /// <summary>Gives the stream other settings under which it stays closed.</summary>
-    public Task<StreamChange> ChangeAsync(StreamSettings closed) => UpdateAsync(_isCopy ? closed : _mark.PutOn(closed));
+    public Task<StreamChange> ChangeAsync(StreamSettings closed) => UpdateAsync(async () =>
+    {
+        await RequireClosedAsync();
+        return await target.UpdateAsync(_isCopy ? closed : _mark.PutOn(closed), Group);
+    });
 
     /// <summary>Gives the stream its own settings. The caller has compared it with its origin, by a <see cref="LoadCount"/>.</summary>
     public async Task<StreamChange> OpenAsync(StreamSettings open)
@@ -149,7 +158,7 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
         // If the answer is lost or unclear, the stream may be open and have new messages.
         var couldDelete = _mayDelete;
         _mayDelete = false;
-        var opened = await UpdateAsync(open);
+        var opened = await UpdateAsync(() => target.UpdateAsync(open, Group));
         _mayDelete = couldDelete && opened.Outcome is not (StreamOutcome.Done or StreamOutcome.Unavailable);
         return opened;
     }
@@ -186,9 +195,18 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
     private bool IsOwnAndClosed(StreamSettings? found) => _isCopy ? IsSameCopy(found, _stream) : _mark.IsOn(found);
 
-    private async Task<StreamChange> UpdateAsync(StreamSettings stream)
+    /// <summary>Another loader may open a copy at any time, and its group stays the same.</summary>
+    private async Task RequireClosedAsync()
     {
-        var change = await LeaderCalls.RetryAsync(time, () => target.UpdateAsync(stream, Group));
+        if (_isCopy && !IsSameCopy(await target.FindAsync(_stream.Name), _stream))
+        {
+            throw new InvalidDataException("its copy was deleted or finished meanwhile");
+        }
+    }
+
+    private async Task<StreamChange> UpdateAsync(Func<Task<StreamChange>> update)
+    {
+        var change = await LeaderCalls.RetryAsync(time, update);
         return change.Outcome == StreamOutcome.NotFound ? throw Deleted() : change;
     }
 
