@@ -118,6 +118,7 @@ public sealed class BucketFolderTests : IDisposable
     public async Task RequestWithoutAnAnswer_Fails(string request)
     {
         var held = request == "unlock" ? await _folder.LockAsync() : null;
+        _s3.Store("folder/piece", [], owner: null);
         _s3.IsSilent = true;
         var asked = request switch
         {
