@@ -44,6 +44,18 @@ public sealed partial class SourceTests
     [Fact]
     public void NoCommentOrTestName_IsARiddle() => Assert.Empty(SourceTree.Find(SourceTree.Files(".cs", ".proto"), static line => Riddle().IsMatch(line)));
 
+    /// <summary>The runtime's calls return normally after a failed sync. Their ban is lifted in the files that may use the disk.</summary>
+    [Fact]
+    public void NoSync_HidesItsFailure() => Assert.Empty(SourceTree.Find(
+        FilesOfTheServer(),
+        static line => line.Contains("FlushToDisk", StringComparison.OrdinalIgnoreCase) || line.Contains("Flush(true)", StringComparison.Ordinal)));
+
+    /// <summary>A simulation replaces these two files. From any other one, a simulated server would end or restart the program that runs the worlds.</summary>
+    [Fact]
+    public void OnlyTheRealProcess_EndsOrRestartsItself() => Assert.Empty(SourceTree.Find(
+        FilesOfTheServer().Where(static path => path is not ("Libraries/Hosting/CommonServices.cs" or "Silo/ServerProcess.cs")),
+        static line => line.Contains("Environment.Exit(", StringComparison.Ordinal) || line.Contains("ProcessImage.Start", StringComparison.Ordinal)));
+
     [Fact]
     public void EveryLogEvent_HasAnIdOfItsOwn()
     {
@@ -56,6 +68,8 @@ public sealed partial class SourceTests
         Assert.Empty(events.GroupBy(one => one.Id).Where(group => group.Count() > 1)
             .Select(group => $"{group.Key}: {string.Join(", ", group.Select(one => one.Path))}"));
     }
+
+    private static IEnumerable<string> FilesOfTheServer() => SourceTree.Files(".cs").Where(static path => path.Split('/')[0] is not ("tests" or "bench"));
 
     [GeneratedRegex(@"<summary>(\s|///)*(Who|Whoever|What|Of|It|There)\b.*", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex EmptyBeginning();

@@ -26,6 +26,21 @@ public sealed class RouteMeshTests
     public RouteMeshTests() => _router = new SubjectRouter(_interest);
 
     [Theory]
+    [InlineData("""{"server_id":"A","bayou":{"node":"A"}}""")]
+    [InlineData("""{"server_id":"A","headers":true}""")]
+    [InlineData("""{"server_id":"A","server_name":null,"version":null,"host":null,"headers":true}""")]
+    [InlineData("{}")]
+    public void InfoThatLacksTexts_IsTakenWithEmptyOnes(string json)
+    {
+        using var peer = new FakeRoute(_router);
+        Assert.Equal(ProtocolError.None, RouteInfo.TryRead(System.Text.Encoding.UTF8.GetBytes(json), out var info));
+
+        Assert.Equal(ProtocolError.None, NewMesh().OnInfo(peer.Route, info));
+
+        Assert.Equal(("", "", ""), (info.ServerName, info.Version, info.Host));
+    }
+
+    [Theory]
     [InlineData("p", 1)]
     [InlineData("guessed", 0)]
     public void Invitation_IsHeededFromThoseWhoKnowThePassword(string password, int dialed)
