@@ -19,14 +19,15 @@ internal sealed record RouteInfo
     /// <inheritdoc cref="StreamingIdKey"/>
     public const string StartedKey = "started";
 
+    // The generated reader sets a text that the JSON lacks to null, whatever its initial value is.
     [JsonPropertyName("server_id")]
-    public string ServerId { get; init; } = "";
+    public string ServerId { get => field ?? ""; init; }
 
     [JsonPropertyName("server_name")]
-    public string ServerName { get; init; } = "";
+    public string ServerName { get => field ?? ""; init; }
 
     [JsonPropertyName("version")]
-    public string Version { get; init; } = "";
+    public string Version { get => field ?? ""; init; }
 
     [JsonPropertyName("proto")]
     public int Protocol { get; init; }
@@ -35,7 +36,7 @@ internal sealed record RouteInfo
     public string? Runtime { get; init; }
 
     [JsonPropertyName("host")]
-    public string Host { get; init; } = "";
+    public string Host { get => field ?? ""; init; }
 
     [JsonPropertyName("port")]
     public int Port { get; init; }
