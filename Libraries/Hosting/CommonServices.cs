@@ -1,6 +1,7 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Mqtt;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Settings;
@@ -66,6 +67,7 @@ internal static class CommonServices
     /// <summary>Adds core NATS: listeners, accounts, routes, and the reload of their configuration.</summary>
     public static IServiceCollection AddNatsServer(this IServiceCollection services, ServerOptions options, ConfigSource source) => services
         .AddGateway(options.Gateway)
+        .AddSingleton<IFileSync, RealFileSync>()
         .AddSingleton(source)
         .AddSingleton<ConfigReloader>()
         .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());

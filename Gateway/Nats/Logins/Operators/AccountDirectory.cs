@@ -38,30 +38,51 @@ internal static class AccountDirectory
     }
 
     /// <summary>Writes account files so that, after a power loss, each holds either the old or the new JWT.</summary>
-    /// <exception cref="IOException">The files cannot be written.</exception>
-    public static void Write(string directory, IEnumerable<SignedAccount> accounts)
+    /// <exception cref="IOException">The files cannot be written, or may not be on the disk.</exception>
+    public static void Write(string directory, IEnumerable<SignedAccount> accounts, IFileSync? sync)
     {
-        Directory.CreateDirectory(directory);
+        if (!Directory.Exists(directory))
+        {
+            var parent = Directory.CreateDirectory(directory).Parent!;
+            sync?.SyncFolder(parent.FullName);
+        }
+
         string[] files = [.. accounts.Select(account => WriteNew(FileOf(directory, account.Name), account.Text))];
 
-        // Flush only after all files are written: the first flush then takes them all to disk.
+        // Sync only after all files are written: the first sync then takes them all to disk.
         foreach (var file in files)
         {
             using var written = File.OpenHandle(file + ".new", access: FileAccess.Write);
-            RandomAccess.FlushToDisk(written);
+            sync?.SyncFile(written, file + ".new");
         }
 
         foreach (var file in files)
         {
             File.Move(file + ".new", file, overwrite: true);
         }
+
+        sync?.SyncFolder(directory);
     }
 
-    /// <summary>Deletes an account's file for good, or renames it to .deleted so that an operator can undo a mistaken deletion.</summary>
-    /// <exception cref="IOException">The file cannot be deleted or renamed.</exception>
-    public static void Delete(string directory, string name, bool isForGood)
+    /// <summary>Deletes the files of accounts for good, or renames them to .deleted so that an operator can undo a mistaken deletion.</summary>
+    /// <exception cref="IOException">A file cannot be deleted or renamed, or may be back after a power loss.</exception>
+    public static void Delete(string directory, IEnumerable<string> names, bool isForGood, IFileSync? sync)
     {
-        var file = FileOf(directory, name);
+        if (!Directory.Exists(directory))
+        {
+            return;
+        }
+
+        foreach (var name in names)
+        {
+            DeleteFile(FileOf(directory, name), isForGood);
+        }
+
+        sync?.SyncFolder(directory);
+    }
+
+    private static void DeleteFile(string file, bool isForGood)
+    {
         if (isForGood)
         {
             File.Delete(file);

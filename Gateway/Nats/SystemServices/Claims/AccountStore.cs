@@ -5,7 +5,8 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>Changes an operator's accounts while the server runs: in the live settings, and in the account directory if there is one. Any thread.</summary>
-internal sealed class AccountStore(ReloadableSettings settings, IAccountReload reload, TimeProvider time)
+/// <remarks>Every host of a server supplies the <see cref="IFileSync"/>. Only a gateway that a test starts by itself has none.</remarks>
+internal sealed class AccountStore(ReloadableSettings settings, IAccountReload reload, TimeProvider time, IFileSync? sync = null)
 {
     private readonly Lock _gate = new();
 
@@ -31,7 +32,7 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
                 {
                     if (Options.Directory is { } directory)
                     {
-                        AccountDirectory.Write(directory, taken);
+                        AccountDirectory.Write(directory, taken, sync);
                     }
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -56,10 +57,7 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
         {
             try
             {
-                foreach (var name in names)
-                {
-                    AccountDirectory.Delete(Options.Directory!, name, isForGood);
-                }
+                AccountDirectory.Delete(Options.Directory!, names, isForGood, sync);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
