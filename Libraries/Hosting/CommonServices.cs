@@ -61,6 +61,12 @@ internal static class CommonServices
             provider.FlushLogs();
             Environment.Exit(exitCode);
         });
+        builder.Services.AddSingleton<ProcessRestart>(static provider => () =>
+        {
+            provider.FlushLogs();
+            FatalLine.Write($"Restart failed: {ProcessImage.StartAnew()}");
+            Environment.Exit(1);
+        });
         return builder;
     }
 

@@ -1,5 +1,4 @@
 using Bayou.Grains.Replicas;
-using Bayou.Hosting.Logging;
 using Bayou.Links;
 using Bayou.Replication;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,7 +12,8 @@ namespace Bayou.Hosting.Clustering;
 /// clients do not notice the stop.
 /// </summary>
 internal sealed class ReplicaService(
-    ReplicaHost replicas, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers, ProcessExit exit) : IHostedLifecycleService
+    ReplicaHost replicas, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers, ProcessExit exit, ProcessRestart restart)
+    : IHostedLifecycleService
 {
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
 
@@ -48,9 +48,7 @@ internal sealed class ReplicaService(
     private void OnAbandoned(string peer)
     {
         ServerLog.JoinsOtherCluster(_logger, peer);
-        services.FlushLogs();
-        FatalLine.Write($"Restart failed: {ProcessImage.StartAnew()}");
-        Environment.Exit(1);
+        restart();
     }
 
     /// <summary>Stops the server: the cluster no longer needs it, and removes it as soon as it has stopped.</summary>

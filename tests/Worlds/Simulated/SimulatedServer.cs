@@ -41,6 +41,9 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     private PauseWatch? _pauses;
     private string _lastLine = "";
 
+    /// <summary>Whether a signal, a reload or its removal from the cluster has given it a reason to stop.</summary>
+    private bool _mayStop;
+
     public SimulatedServer(SimulatedMachine machine)
     {
         (_machine, _random) = (machine, new Random(machine.Random.Next()));
@@ -74,6 +77,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         }
         else
         {
+            _mayStop = true;
             _server.Lifetime.StopApplication();
         }
     });
@@ -176,6 +180,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
 
         // A moment later, so that the log has the reason.
         services.Replace(ServiceDescriptor.Singleton<ProcessExit>(_ => Process.Schedule(TimeSpan.FromMilliseconds(20), () => Die(_lastLine))));
+        services.Replace(ServiceDescriptor.Singleton<ProcessRestart>(() => Process.Schedule(TimeSpan.FromMilliseconds(20), RestartAtOnce)));
 
         // The host would time its stop by the real clock.
         services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
@@ -193,11 +198,12 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         var stopping = server.Lifetime.ApplicationStopping;
         stopping.Register(() =>
         {
-            Process.Schedule(ServerProcess.StopLimit, Process.End);
+            Process.Schedule(ServerProcess.StopLimit, EndAfterStop);
             told.SetResult();
         });
         try
         {
+            server.Services.GetService<ReplicaHost>()?.Vacated += () => _mayStop = true;
             await ServerHost.StartAsync(server, warnings, tooFewFiles: null, CancellationToken.None);
             WatchPauses(server);
             await told.Task;
@@ -215,7 +221,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
             _machine.Stage.Tell(() => _machine.Logged?.Invoke($"[WRN] The stop was cut short: {failure.GetBaseException().Message}"));
         }
 
-        Process.Schedule(TimeSpan.Zero, Process.End);
+        Process.Schedule(TimeSpan.Zero, EndAfterStop);
     }
 
     private void WatchPauses(WebApplication server)
@@ -232,7 +238,28 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     private void Restart(WebApplication server)
     {
         Process.Ended += () => _machine.Stage.Tell(_machine.Start);
+        _mayStop = true;
         server.Lifetime.StopApplication();
+    }
+
+    /// <summary>A server that joins another cluster replaces its program without a stop.</summary>
+    private void RestartAtOnce()
+    {
+        Process.End();
+        _machine.Stage.Tell(_machine.Start);
+    }
+
+    /// <summary>The host also stops in good order when one of its background services has thrown.</summary>
+    private void EndAfterStop()
+    {
+        if (_mayStop)
+        {
+            Process.End();
+        }
+        else
+        {
+            Die($"It stops without a reason.\n{_lastLine}");
+        }
     }
 
     private void Fail(Exception reason) => Die(reason is DiskFailureException ? reason.Message : reason.ToString());
