@@ -30,9 +30,12 @@ public interface IClientGrain : IGrainWithStringKey
     [Alias("AddChannel")]
     Task<bool> AddChannelAsync(SessionEpoch epoch, ChannelName channel);
 
-    /// <summary>Subscribes to every channel that matches a pattern, including channels created later. Delivery begins after <see cref="StartAsync"/>.</summary>
+    /// <summary>
+    /// Subscribes to every channel that matches a pattern, including channels created later. Delivery begins after <see cref="StartAsync"/>. Leaves no
+    /// subscription if <paramref name="timeLeft"/> is over before all channels are joined: the client has had an error, and could not close it.
+    /// </summary>
     [Alias("Subscribe")]
-    Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request);
+    Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request, TimeSpan? timeLeft = null);
 
     /// <summary>Starts delivery for the wildcard subscription with this ack secret; called after the client was told that it is subscribed.</summary>
     [Alias("Start")]

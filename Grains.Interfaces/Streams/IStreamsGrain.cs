@@ -66,11 +66,11 @@ public interface IStreamsGrain : IGrainWithIntegerKey
 
     /// <summary>Begins to move a server's replica of a stream to another server. The old replica stays until the new one has everything.</summary>
     [Alias("MoveReplica")]
-    Task<StreamChange> MoveReplicaAsync(string name, string server);
+    Task<StreamChange> MoveReplicaAsync(string name, string server, TimeSpan? timeLeft = null);
 
     /// <summary>The same to a server that has these tags too. Without a server it is a replica on one that lacks them.</summary>
     [Alias("MoveReplicaTo")]
-    Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags);
+    Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags, TimeSpan? timeLeft = null);
 
     /// <summary>Takes back the moves of a stream whose new replicas have no vote yet. The answer has the stream's tags if its servers lack them now.</summary>
     [Alias("CancelMove")]

@@ -190,9 +190,9 @@ public sealed partial class StreamsGrain(
         return "no replacement peer connected";
     }
 
-    public Task<StreamChange> MoveReplicaAsync(string name, string server) => MoveReplicaToAsync(name, server, []);
+    public Task<StreamChange> MoveReplicaAsync(string name, string server, TimeSpan? timeLeft = null) => MoveReplicaToAsync(name, server, [], timeLeft);
 
-    public Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags) =>
+    public Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags, TimeSpan? timeLeft = null) =>
         MoveAsync(name, tags.Length > 0 ? FormatLevels.Zones : FormatLevels.Placement, async placement =>
         {
             if (tags.Length > 0)

@@ -32,7 +32,7 @@ public sealed partial class ClientGrain
     private TaskCompletionSource _unsettled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isFollowing;
 
-    public async Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request)
+    public async Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request, TimeSpan? timeLeft = null)
     {
         await _changing.WaitAsync();
         try

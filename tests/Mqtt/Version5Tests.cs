@@ -241,6 +241,28 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
     }
 
     [Fact]
+    public async Task The_last_of_sixteen_copies_carries_each_further_identifier_once()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var client = await ConnectAsync(bayou.Port, 5);
+        for (var number = 0; number < 32; number++)
+        {
+            var levels = Enumerable.Range(0, 5).Select(level => (number & (1 << level)) == 0 ? "a" : "+");
+            await client.SubscribeAsync($"{_topic}/{string.Join('/', levels)}", 1, [0x0B, (byte)(1 + (number % 20))]);
+        }
+
+        await client.SubscribeAsync($"{_topic}/#", 1, [0x0B, 20]);
+        await publisher.PublishAsync($"{_topic}/a/a/a/a/a", "many");
+        var identifiers = new List<int>();
+        for (var copy = 0; copy < 16; copy++)
+        {
+            identifiers.AddRange((await client.ReceiveAsync()).Properties.Chunk(2).Select(static property => (int)property[1]));
+        }
+
+        Assert.Equal(Enumerable.Range(1, 20), identifiers.Order());
+    }
+
+    [Fact]
     public async Task A_copy_that_waits_for_the_window_comes_on_the_next_connection_and_the_other_does_not()
     {
         var hello = Hello.Lasting(5);

@@ -56,6 +56,11 @@ public sealed partial class SourceTests
         FilesOfTheServer().Where(static path => path is not ("Libraries/Hosting/CommonServices.cs" or "Silo/ServerProcess.cs")),
         static line => line.Contains("Environment.Exit(", StringComparison.Ordinal) || line.Contains("ProcessImage.Start", StringComparison.Ordinal)));
 
+    /// <summary>A step that may be left out stands in an <c>if</c>, where a reader looks for it.</summary>
+    [Fact]
+    public void NoAwait_HidesACondition() => Assert.Empty(SourceTree.Find(
+        SourceTree.Files(".cs").Where(static path => !path.StartsWith("tests/", StringComparison.Ordinal)), static line => HiddenCondition().IsMatch(line)));
+
     [Fact]
     public void EveryLogEvent_HasAnIdOfItsOwn()
     {
@@ -80,6 +85,9 @@ public sealed partial class SourceTests
         RegexOptions.ExplicitCapture,
         1000)]
     private static partial Regex Riddle();
+
+    [GeneratedRegex(@"await \(.*[?:] (Value)?Task\.CompletedTask", RegexOptions.ExplicitCapture, 1000)]
+    private static partial Regex HiddenCondition();
 
     [GeneratedRegex(@"\[LoggerMessage\((EventId = )?(?<id>\d+)", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex LogEvent();
