@@ -596,6 +596,7 @@ internal sealed partial class Session : ILogReader
     {
         var subject = message.EncodeSubject();
         var (headers, found) = (message.Headers, (Waiting?)null);
+        List<int>? further = null;
         foreach (var subscription in _subscriptions)
         {
             var record = subscription.Record;
@@ -611,7 +612,20 @@ internal sealed partial class Session : ILogReader
             copy ??= found = new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
             copy.Qos = Math.Max(copy.Qos, Math.Min(record.Qos, MqttHeaders.ReadQos(headers)));
             copy.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
-            copy.Identifiers = identifier == 0 || copy.Identifiers.Contains(identifier) ? copy.Identifiers : [.. copy.Identifiers, identifier];
+            if (identifier != 0 && copy.Identifiers is [])
+            {
+                copy.Identifiers = [identifier];
+            }
+            else if (identifier != 0 && identifier != copy.Identifiers[0])
+            {
+                (further ??= []).Add(identifier);
+            }
+        }
+
+        // Added at the end, since thousands of subscriptions may match.
+        if (further is not null && found is { Copies: [.., var last] })
+        {
+            last.Identifiers = [.. last.Identifiers, .. further.Distinct()];
         }
 
         return found;
