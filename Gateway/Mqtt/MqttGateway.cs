@@ -8,6 +8,7 @@ using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -21,13 +22,13 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>After a try to create an account's streams, retained messages of NATS clients do not wait for another for this long.</summary>
-    private static readonly TimeSpan CreationPause = TimeSpan.FromSeconds(10);
-
     private readonly ConcurrentDictionary<Account, bool> _inUse = new();
 
-    /// <summary>The timestamps of those tries.</summary>
+    /// <summary>For each account, the timestamp of the last try to create its streams.</summary>
     private readonly ConcurrentDictionary<Account, long> _tried = new();
+
+    /// <summary>After a try to create an account's streams, retained messages of NATS clients do not wait for another for this long.</summary>
+    private TimeSpan CreationPause => CallTimes.Of(time).JobPause * 10;
 
     public IClientDialect Open(ClientSession session) => new MqttConnection(session, accounts, logger);
 

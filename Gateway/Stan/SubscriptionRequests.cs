@@ -74,7 +74,7 @@ internal sealed class SubscriptionRequests(
         var result = await LeaderCalls.RetryAsync(
             time,
             () => isWildcard
-                ? grains.GetGrain<IClientGrain>(session.Client.Value).SubscribeAsync(channel.Value, asked)
+                ? grains.GetGrain<IClientGrain>(session.Client.Value).SubscribeAsync(channel.Value, asked, request.TimeLeft)
                 : grains.GetChannel(channel.Value).SubscribeAsync(asked, request.TimeLeft),
             request.GivenUp);
         if (result.Error is { } refusal)

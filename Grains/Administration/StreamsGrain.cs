@@ -192,8 +192,10 @@ public sealed partial class StreamsGrain(
 
     public Task<StreamChange> MoveReplicaAsync(string name, string server, TimeSpan? timeLeft = null) => MoveReplicaToAsync(name, server, [], timeLeft);
 
-    public Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags, TimeSpan? timeLeft = null) =>
-        MoveAsync(name, tags.Length > 0 ? FormatLevels.Zones : FormatLevels.Placement, async placement =>
+    public async Task<StreamChange> MoveReplicaToAsync(string name, string? server, string[] tags, TimeSpan? timeLeft = null)
+    {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
+        return await MoveAsync(name, tags.Length > 0 ? FormatLevels.Zones : FormatLevels.Placement, async placement =>
         {
             if (tags.Length > 0)
             {
@@ -202,6 +204,7 @@ public sealed partial class StreamsGrain(
 
             return await host.Metadata.MoveReplicaAsync(placement.Group, server is null ? default : host.Services.Peers.Current.NumberOf(server), tags);
         });
+    }
 
     public async Task<StreamChange> CancelMoveAsync(string name)
     {

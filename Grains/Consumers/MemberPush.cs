@@ -17,11 +17,6 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     /// <summary>Most messages in one relay order to another silo.</summary>
     private const int MaxRelayed = 512;
 
-    /// <summary>How long this silo sends the messages itself after a relay failed; doubles with each failure.</summary>
-    private static readonly TimeSpan FirstStay = TimeSpan.FromSeconds(1);
-
-    private static readonly TimeSpan LongestStay = TimeSpan.FromMinutes(1);
-
     private readonly DeliverySender _sender = new(reader, isDeleted, writer);
     private readonly List<ulong> _sequences = [];
     private SubscriptionPlan? _plan;
@@ -81,11 +76,11 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     /// <summary>Resets the backoff after the home silo has sent a whole order.</summary>
     public void OnRelayed() => _failedRelayCount = 0;
 
-    /// <summary>Sends from this silo again after a relay failed, at least until the backoff ends.</summary>
-    public void ComeBack(long now)
+    /// <summary>Sends from this silo again after a relay failed, for a time that doubles with each failure.</summary>
+    public void ComeBack(long now, CallTimes times)
     {
         Home = SiloNumber.None;
-        _staysUntil = now + Backoff.After(_failedRelayCount++, FirstStay, LongestStay).Ticks;
+        _staysUntil = now + Backoff.After(_failedRelayCount++, times.JobPause, times.JobPause * 60).Ticks;
     }
 
     public void Dispose() => _sender.Dispose();

@@ -492,7 +492,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     {
         if (!_ways.Link.Reaches(push.Home))
         {
-            push.ComeBack(Now);
+            push.ComeBack(Now, CallTimes.Of(Time));
             return await TryDeliverAsync(push);
         }
 
@@ -522,7 +522,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         }
 
         // This silo sends the rest. The member's next ack shows which silo it is on now.
-        push.ComeBack(Now);
+        push.ComeBack(Now, CallTimes.Of(Time));
         _plan.Return(push.Member, [.. push.Sequences.Skip((int)relayed.Count)], relayed.IsLost);
     }
 

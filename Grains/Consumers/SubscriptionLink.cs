@@ -19,8 +19,8 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
 {
-    /// <summary>How long relay orders are remembered. An unanswered order is repeated several times within this period.</summary>
-    private static readonly TimeSpan OrderMemory = TimeSpan.FromSeconds(2);
+    /// <summary>The shortest time for which relay orders are remembered. An unanswered order is repeated several times within a link's timeout.</summary>
+    private static readonly TimeSpan OrderMemory = CallTimes.Default.LinkTimeout;
 
     /// <summary>How long to wait for the result of a relay order: longer than a gateway waits for room in a connection.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(15);
@@ -29,7 +29,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     private readonly OpenRequests<Relayed> _relays =
         new(services.Time, RelayTimeout, services.Peers.Current.FirstRequest, lost: new Relayed { IsLost = true });
 
-    private readonly RecentOrders _orders = new(OrderMemory);
+    private readonly RecentOrders _orders = new(TimeSpan.FromTicks(Math.Max(OrderMemory.Ticks, CallTimes.Of(services.Time).LinkTimeout.Ticks)));
 
     /// <summary>Handles the requests that reach this silo; null until the silo begins to deliver.</summary>
     public ISubscriptionServer? Server { get; set; }

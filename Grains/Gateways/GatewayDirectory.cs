@@ -13,15 +13,15 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     /// <summary>How long the registration of a gateway holds. A gateway renews it several times within this.</summary>
     internal static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// How long the end of a session waits for gateways that do not answer. Short, because a new client with the same id has to wait for that end.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(300);
-
     private volatile IGatewayObserver? _remote;
 
     /// <summary>The gateway in this process; null if there is none.</summary>
     public ILocalGateway? Local => local;
+
+    /// <summary>
+    /// How long the end of a session waits for gateways that do not answer. Short, because a new client with the same id has to wait for that end.
+    /// </summary>
+    private TimeSpan Timeout => CallTimes.Of(time).StepTimeout * 0.15;
 
     /// <summary>Pause between two attempts to notify a gateway.</summary>
     private TimeSpan Pause => CallTimes.Of(time).JobPause / 4;

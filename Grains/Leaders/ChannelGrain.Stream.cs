@@ -9,7 +9,6 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.MirrorsAndSources;
 using Bayou.Grains.Streams;
-using Bayou.Records.Retries;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Leaders;
@@ -20,8 +19,8 @@ public sealed partial class ChannelGrain : IStreamGrain
     /// <summary>A purge beyond the end moves the next sequence by this much at most. A client that names a larger sequence just means all messages.</summary>
     private const ulong MaxSkipped = 1UL << 36;
 
-    /// <summary>How long a copy request waits for a new message, and a purge for its gap to be committed.</summary>
-    private TimeSpan StreamTimeout => CallTimes.Of(time).StepTimeout;
+    /// <summary>How long a copy request waits for a new message. No setting lengthens it: the caller would take a quiet stream for a lost one.</summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(2);
 
     public Task<StreamStats?> InspectAsync(StreamQuestion question) => ReadStreamAsync(async (channel, hasStopped) =>
     {
@@ -64,7 +63,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         }
 
         // A consumer is moved on after the answer, which therefore does not wait.
-        await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamTimeout);
+        await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : WatchTime);
         var excerpt = channel.IsEnded ? null : StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin };
         return request.WantsGoneIds && excerpt is not null && (ulong)excerpt.Messages.Length < excerpt.Last - after
             ? await ReadAsync(() => StreamExcerpts.WithGoneIds(channel, after, excerpt))
@@ -76,7 +75,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
         var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep), next);
-        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : StreamTimeout);
+        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : channel.CommitTimeout);
         var purgedTo = await channel.QueryStreamAsync(stream => stream.Subjects.TryFindNext(filter, 0, out var left) ? left - 1 : channel.LastSequence);
         await deliveries.ConsumersOf(channel.Group)!.PassPurgedAsync(purge.Subject ?? ChannelPattern.All, purgedTo);
         return (ulong?)count;

@@ -34,6 +34,7 @@ public sealed partial class ClientGrain
 
     public async Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request, TimeSpan? timeLeft = null)
     {
+        var arrived = time.GetTimestamp();
         await _changing.WaitAsync();
         try
         {
@@ -43,7 +44,13 @@ public sealed partial class ClientGrain
             }
 
             // This may be a retry of a request whose answer was lost with a silo.
-            var error = State.Wildcards.ContainsKey(request.AckSecret) ? null : await RememberAsync(new() { Pattern = pattern, Request = request });
+            var isRepeat = State.Wildcards.ContainsKey(request.AckSecret);
+            if (!isRepeat && IsLate())
+            {
+                throw RequestDeadline.Expired();
+            }
+
+            var error = isRepeat ? null : await RememberAsync(new() { Pattern = pattern, Request = request });
             if (error is null)
             {
                 FollowChannels();
@@ -60,6 +67,12 @@ public sealed partial class ClientGrain
                 }
             }
 
+            if (error is null && IsLate())
+            {
+                await LeaveAsync(State.Wildcards[request.AckSecret], remove: false);
+                throw RequestDeadline.Expired();
+            }
+
             return error is null
                 ? new SubscribeResult { AckInbox = AckInbox.OfWildcard(request.AckSecret).ToString() }
                 : SubscribeResult.Refused(error);
@@ -68,6 +81,8 @@ public sealed partial class ClientGrain
         {
             _changing.Release();
         }
+
+        bool IsLate() => time.GetElapsedTime(arrived) >= timeLeft;
     }
 
     public async Task StartAsync(ulong ackSecret)

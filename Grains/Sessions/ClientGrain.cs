@@ -6,6 +6,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 
@@ -34,9 +35,6 @@ public sealed partial class ClientGrain(
 
     private const int MaxGatewaysAsked = 3;
 
-    /// <summary>Time that a gateway may take in addition to the client's time.</summary>
-    private static readonly TimeSpan GatewayTimeout = TimeSpan.FromSeconds(10);
-
     private readonly SemaphoreSlim _changing = new(1, 1);
 
     /// <summary>Channels of the session that were missing at a heartbeat, with the time when that was first noticed.</summary>
@@ -51,6 +49,9 @@ public sealed partial class ClientGrain(
     private bool _isEnding;
 
     private ClientId Id => new(this.GetPrimaryKeyString());
+
+    /// <summary>Time that a gateway may take in addition to the client's time.</summary>
+    private TimeSpan GatewayTimeout => CallTimes.Of(time).Timeout;
 
     private SessionState State => session.State;
 

@@ -252,14 +252,24 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         placement is { Preferred: null, Tags: { } tags } ? Streams.StepDownToAsync(channel, [.. tags]) : Streams.StepDownAsync(channel, placement.Preferred);
 
     /// <summary>Begins to move the replica that the request's server has of a stream to another server; returns the error if it cannot.</summary>
-    public async Task<ApiError?> MoveAsync(string name, PeerRequest request) =>
-        request.FindAmong(await Streams.ListServersAsync()) is var server && server is null && request.Named is not null ? ApiErrors.ClusterPeerNotMember
-        : await (request.Tags is { } tags ? Streams.MoveReplicaToAsync(KeyOf(name), server, [.. tags]) : Streams.MoveReplicaAsync(KeyOf(name), server!)) switch
+    public async Task<ApiError?> MoveAsync(string name, PeerRequest request)
+    {
+        var server = request.FindAmong(await Streams.ListServersAsync());
+        if (server is null && request.Named is not null)
+        {
+            return ApiErrors.ClusterPeerNotMember;
+        }
+
+        var change = request.Tags is { } tags
+            ? await Streams.MoveReplicaToAsync(KeyOf(name), server, [.. tags], RequestDeadline.Left)
+            : await Streams.MoveReplicaAsync(KeyOf(name), server!, RequestDeadline.Left);
+        return change switch
         {
             { Outcome: StreamOutcome.Done } => null,
             { Outcome: StreamOutcome.NoServers } => ApiErrors.PeerRemap,
-            var refused => StreamRequests.ErrorOf(refused),
+            _ => StreamRequests.ErrorOf(change),
         };
+    }
 
     /// <inheritdoc cref="StreamCatalog.FindMirrors"/>
     public IEnumerable<string> FindMirrors(string name) => catalog.FindMirrors(KeyOf(name));

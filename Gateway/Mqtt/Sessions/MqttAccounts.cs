@@ -4,20 +4,21 @@ using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>The accounts in which MQTT is used. An account gets its streams with its first MQTT client, and costs nothing until then. Any thread.</summary>
 internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
 {
-    /// <summary>How long a client waits for a server that is starting, and for new streams to be known there.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<Account, MqttAccount> _open = new();
     private readonly ConcurrentDictionary<Account, SharedCall<bool>> _creations = new();
 
     public IEnumerable<MqttAccount> All => _open.Select(static pair => pair.Value);
+
+    /// <summary>How long a client waits for a server that is starting, and for new streams to be known there.</summary>
+    private TimeSpan Timeout => CallTimes.Of(services.Time).RetryTime;
 
     /// <summary>The account as it is served with the streams that it has now; null if it lacks some.</summary>
     public MqttAccount? Find(Account account)
