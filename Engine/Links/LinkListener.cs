@@ -74,7 +74,11 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
 
         await _stopping.CancelAsync();
-        await (_port?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_port is not null)
+        {
+            await _port.DisposeAsync();
+        }
+
         await Task.WhenAll(calls);
         _stopping.Dispose();
     }
@@ -105,9 +109,14 @@ internal sealed partial class LinkListener : IAsyncDisposable
             }
 
             await stream.WriteAsync(LinkGreeting.Welcome, _stopping.Token);
-            await (greeting.Lane == PeerLane.Requests
-                ? AnswerAsync(stream)
-                : InboundFrames.ReadAsync(stream, greeting.Lane, _options.MaxFrameBytes, frame => _onFrame(greeting.Name, frame), _stopping.Token));
+            if (greeting.Lane == PeerLane.Requests)
+            {
+                await AnswerAsync(stream);
+            }
+            else
+            {
+                await InboundFrames.ReadAsync(stream, greeting.Lane, _options.MaxFrameBytes, frame => _onFrame(greeting.Name, frame), _stopping.Token);
+            }
         }
         catch (Exception exception) when (exception is InvalidDataException or AuthenticationException)
         {

@@ -154,7 +154,10 @@ internal abstract class DeliveryPump
         if (!IsStopped)
         {
             StopSending();
-            await (Progress?.EndAsync() ?? Task.CompletedTask);
+            if (Progress is { } progress)
+            {
+                await progress.EndAsync();
+            }
         }
 
         return true;

@@ -39,9 +39,14 @@ public sealed partial class ChannelGrain
         });
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
-            await (channel.Stream is null
-                ? channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } })
-                : RemoveFromStreamAsync(channel, sequence, isErasure: false));
+            if (channel.Stream is null)
+            {
+                await channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } });
+            }
+            else
+            {
+                await RemoveFromStreamAsync(channel, sequence, isErasure: false);
+            }
         }
 
         return change;

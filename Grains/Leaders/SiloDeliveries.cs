@@ -107,7 +107,11 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     {
         try
         {
-            await (host.FindChannel(channel)?.RequireLeadingAsync(underLease: true) ?? Task.CompletedTask);
+            if (host.FindChannel(channel) is { } replica)
+            {
+                await replica.RequireLeadingAsync(underLease: true);
+            }
+
             return ConsumersOf(channel) is { } consumers && await consumers.FindAsync(consumer) is { } delivery && await ask(delivery);
         }
         catch (Exception)

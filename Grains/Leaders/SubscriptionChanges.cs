@@ -53,9 +53,15 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
 
         var number = found.Existing?.Number ?? found.NextNumber;
         var member = NewMember(request, found.Existing is null ? number + 1 : found.NextNumber);
-        await (found.Existing is null
-            ? channel.ProposeSubscriptionAsync(NewSubscription(request, number, member, found.StartAfter))
-            : channel.ProposeAsync(new ChannelCommand { AddMember = new AddMember { Subscription = number, Member = member.ToRecord() } }));
+        if (found.Existing is null)
+        {
+            await channel.ProposeSubscriptionAsync(NewSubscription(request, number, member, found.StartAfter));
+        }
+        else
+        {
+            await channel.ProposeAsync(new ChannelCommand { AddMember = new AddMember { Subscription = number, Member = member.ToRecord() } });
+        }
+
         return await WelcomeAsync(number, member, request);
     }
 

@@ -380,7 +380,10 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     {
         _balance.Refuse();
         await _handOver.ExecuteAsync();
-        await (Subscriptions.Server?.CloseAsync() ?? Task.CompletedTask);
+        if (Subscriptions.Server is { } server)
+        {
+            await server.CloseAsync();
+        }
     }
 
     /// <summary>Transfers the leadership of a group to another silo. True once this silo no longer leads the group, false if it still does.</summary>

@@ -33,7 +33,11 @@ public sealed partial class RestoreAdministration(
         }
 
         upload ??= new Upload(new ChannelRestore(host, grains, time, cipher));
-        await (upload.Deadline?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (upload.Deadline is { } timer)
+        {
+            await timer.DisposeAsync();
+        }
+
         try
         {
             if (await upload.AddAsync(offset, bytes) is { } done)

@@ -102,7 +102,11 @@ internal sealed class StreamingServer(
         jetStream?.Serve();
         partition?.Watch();
         replicas.AcceptLeaders();
-        await (jetStream?.Ready ?? Task.CompletedTask).WaitAsync(cancellationToken);
+        if (jetStream is not null)
+        {
+            await jetStream.Ready.WaitAsync(cancellationToken);
+        }
+
         _telling = TellStreamsAsync();
     }
 
@@ -116,7 +120,11 @@ internal sealed class StreamingServer(
         await _following;
         await _telling;
         gateway.StopListening();
-        await (jetStream?.StopAsync() ?? Task.CompletedTask);
+        if (jetStream is not null)
+        {
+            await jetStream.StopAsync();
+        }
+
         await gateway.StopAsync();
         await deliveries.EndAsync();
         await silo.StopAsync(cancellationToken);

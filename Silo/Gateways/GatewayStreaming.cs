@@ -48,7 +48,11 @@ internal sealed class GatewayStreaming(
     private async Task StopAsync()
     {
         gateway.StopListening();
-        await (jetStream?.StopAsync() ?? Task.CompletedTask);
+        if (jetStream is not null)
+        {
+            await jetStream.StopAsync();
+        }
+
         await gateway.StopAsync();
     }
 

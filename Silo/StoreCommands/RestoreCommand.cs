@@ -50,7 +50,11 @@ internal static class RestoreCommand
         var from = parsed.GetValue(FromOption)!;
         using var folder = BackupPlace.IsRepository(from, outside.Files) ? BackupPlace.Open(from, outside.Files, CancellationToken.None) : null;
         var generation = folder is null ? null : await place.SelectAsync(parsed, folder);
-        await (generation is null ? Task.CompletedTask : BackupPlace.RequireWholeAsync(generation));
+        if (generation is not null)
+        {
+            await BackupPlace.RequireWholeAsync(generation);
+        }
+
         await using var source = generation is not null ? outside.ForBlockingReads(GenerationStream.Open(generation, isStateFirst: false))
             : place.IsChosen(parsed) ? throw new IOException("A file is restored whole. Generations, accounts and streams are chosen in a directory or bucket.")
             : from == "-" ? Console.OpenStandardInput()

@@ -94,7 +94,11 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             _owners[key] = owner;
         }
 
-        await (former?.HandOverAsync() ?? Task.CompletedTask);
+        if (former is not null)
+        {
+            await former.HandOverAsync();
+        }
+
         for (var tries = 0; tries < MaxTries; tries++)
         {
             var stored = await stores.Sessions.ReadAsync(key);

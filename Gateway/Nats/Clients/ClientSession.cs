@@ -274,7 +274,11 @@ internal sealed partial class ClientSession : IDisposable
         }
 
         string[] subjects = [.. Connection.Subscriptions.Snapshot().Select(static one => Encoding.UTF8.GetString(one.Subject))];
-        await (Connection.Dialect?.EndAsync(reason) ?? Task.CompletedTask);
+        if (Connection.Dialect is { } dialect)
+        {
+            await dialect.EndAsync(reason);
+        }
+
         await Connection.EndAsync(writing, _services.Options.WriteDeadline, _services.Time);
         _services.Registry.Remove(Connection, new ClosedConnection(
             Connection.Id, Connection.Account.Name, Connection.RemoteEndPoint, Connection.Transport.Encryption, Connection.Options, Connection.Statistics,

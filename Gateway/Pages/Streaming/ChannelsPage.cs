@@ -22,9 +22,14 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
     private async Task AnswerOneAsync(HttpContext context, string channel, bool withSubscriptions)
     {
         var stats = await monitoring().GetChannelAsync(new ChannelName(channel), withSubscriptions);
-        await (stats is null
-            ? StreamingAnswer.NotFoundAsync(context, $"Channel {channel} not found")
-            : StreamingAnswer.PageAsync(context, ChannelReport.Of(stats)));
+        if (stats is null)
+        {
+            await StreamingAnswer.NotFoundAsync(context, $"Channel {channel} not found");
+        }
+        else
+        {
+            await StreamingAnswer.PageAsync(context, ChannelReport.Of(stats));
+        }
     }
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)

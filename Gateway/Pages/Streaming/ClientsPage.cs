@@ -18,9 +18,14 @@ internal sealed class ClientsPage(Func<IMonitoringGrain> monitoring, PageHead he
     private async Task AnswerOneAsync(HttpContext context, string client, bool withSubscriptions)
     {
         var stats = await monitoring().GetClientAsync(new ClientId(client), withSubscriptions);
-        await (stats is null
-            ? StreamingAnswer.NotFoundAsync(context, $"Client {client} not found")
-            : StreamingAnswer.PageAsync(context, ClientReport.Of(stats)));
+        if (stats is null)
+        {
+            await StreamingAnswer.NotFoundAsync(context, $"Client {client} not found");
+        }
+        else
+        {
+            await StreamingAnswer.PageAsync(context, ClientReport.Of(stats));
+        }
     }
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)

@@ -67,7 +67,11 @@ internal sealed partial class SiloHost(
     {
         await _stopping.CancelAsync();
         await _keeping;
-        await (_active?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_active is { } active)
+        {
+            await active.DisposeAsync();
+        }
+
         _stopping.Dispose();
     }
 

@@ -81,7 +81,11 @@ internal sealed partial class LeafServer(
         }
 
         // As for clients: messages would be lost before the server knows which subjects it stores.
-        await (gate?.PassAsync(stoppingToken) ?? ValueTask.CompletedTask);
+        if (gate is not null)
+        {
+            await gate.PassAsync(stoppingToken);
+        }
+
         lock (_gate)
         {
             _isDialing = true;
