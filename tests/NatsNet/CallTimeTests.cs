@@ -9,7 +9,7 @@ public sealed class CallTimeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Mirrors, outboxes and MQTT wait for news in this way. If the answer came after their timeout, a quiet stream would look like a lost one.</summary>
+    /// <summary>Mirrors, outboxes and MQTT wait for news in this way. With a later answer, a quiet stream would look like a lost one.</summary>
     [Fact]
     public async Task A_wait_for_new_messages_ends_in_time_whatever_the_step_timeout()
     {

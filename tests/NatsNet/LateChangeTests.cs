@@ -41,13 +41,25 @@ public sealed class LateChangeTests
         await Assert.ThrowsAsync<TimeoutException>(() => streams.DeleteAsync("S", timeLeft: None));
         Assert.Equal(StreamOutcome.Unavailable, (await streams.UpdateAsync(settings with { Subjects = ["other"] }, timeLeft: None)).Outcome);
         Assert.Equal(StreamOutcome.Unavailable, (await streams.CreateAsync(new StreamSettings { Name = "T", Subjects = ["t"], Replicas = 1 }, None)).Outcome);
-        Assert.Equal(StreamOutcome.Unavailable, (await streams.MoveReplicaAsync("S", "other", None)).Outcome);
 
         Assert.Null(await streams.FindAsync("T"));
         Assert.Equal(["s"], (await streams.FindAsync("S"))?.Subjects ?? []);
         Assert.Equal("C", Assert.Single((await stream.InspectConsumersAsync(name: null))!).Settings.Name);
         Assert.Equal(1ul, await stream.PurgeAsync(new StreamPurge(), timeLeft: Enough));
         Assert.Equal(StreamOutcome.Done, (await streams.DeleteAsync("S", timeLeft: Enough)).Outcome);
+    }
+
+    /// <summary>A server alone has no place for the replica, but says so only if it gets to the change.</summary>
+    [Fact]
+    public async Task A_move_without_time_left_is_not_begun()
+    {
+        await using var server = await GrainServer.StartAsync("-js");
+        var streams = server.Grains.GetGrain<IStreamsGrain>(0);
+        await streams.CreateAsync(new StreamSettings { Name = "S", Subjects = ["s"], Replicas = 1 });
+        var name = Assert.Single(await streams.ListServersAsync());
+
+        Assert.Equal(StreamOutcome.NoServers, (await streams.MoveReplicaAsync("S", name, Enough)).Outcome);
+        Assert.Equal(StreamOutcome.Unavailable, (await streams.MoveReplicaAsync("S", name, None)).Outcome);
     }
 
     /// <summary>The time is over at once, or while the subscription joins its channels: no server joins a hundred in a millisecond.</summary>

@@ -2,7 +2,7 @@ using Bayou.Gateway.Mqtt.Stores;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>The members of a shared subscription, in the order of their turns. Thousands may come or go in one update, so no change searches the list.</summary>
+/// <summary>The members of a shared subscription, in the order of their turns. Thousands may come or go at once, so no change searches the list.</summary>
 internal sealed class MemberList
 {
     private readonly LinkedList<MemberRecord> _inTurn = [];
