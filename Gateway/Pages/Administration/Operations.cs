@@ -45,7 +45,7 @@ public static class Operations
         static (ClusterEndpoints cluster, ActionRequest request) => cluster.BalanceAsync(request));
 
     public static Operation<NoQuery> ListRegions { get; } = Page(
-        "regions", Administrators, "The other clusters of a super-cluster, and this server's lines to them",
+        "regions", Administrators, "The other clusters of a super-cluster, and this server's connections to them",
         static (RegionEndpoints regions, NoQuery _) => regions.ListRegionsAsync());
 
     public static Operation<HomesQuery> ListHomes { get; } = Page(

@@ -41,7 +41,7 @@ public sealed class ClusterCalls
         using var awaited = _waiting.Expect(key);
         return !connection.IsClosed && TrySend(connection, "call", verb, key.Number, body.Span)
             ? await awaited.Reply.WaitAsync(cancellationToken)
-            : throw new IOException($"the line to {cluster} takes no more");
+            : throw new IOException($"the connection to {cluster} takes no more");
     }
 
     /// <summary>Takes a call on an inbound connection, or its outcome on an outbound one.</summary>
@@ -67,7 +67,7 @@ public sealed class ClusterCalls
     {
         foreach (var key in _waiting.Keys.Where(call => call.Connection == connection).OrderBy(static call => call.Number, StringComparer.Ordinal))
         {
-            _waiting.Fail(key, new IOException($"the line to {connection.Terms.Cluster} has ended"));
+            _waiting.Fail(key, new IOException($"the connection to {connection.Terms.Cluster} has ended"));
         }
     }
 

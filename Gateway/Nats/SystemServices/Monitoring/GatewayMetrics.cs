@@ -53,7 +53,7 @@ public sealed class GatewayMetrics
             "Remotes that are connected, but do not store the next message of their outbox.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",
-            "1 if this server has a line to the other cluster that an attribute names, else 0.");
+            "1 if this server has a connection to the other cluster that an attribute names, else 0.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.rtt", () => OfClusters(static cluster => cluster.RoundTripTime.TotalSeconds), "s",
             "Round trip of that line; 0 without one.");
