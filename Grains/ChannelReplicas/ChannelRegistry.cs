@@ -232,7 +232,7 @@ internal sealed class ChannelRegistry(
         }
 
         Streams.Complete();
-        if (concernsCopiers && _copiers.Follow(metadata.Channels.Values))
+        if (concernsCopiers && _copiers.Follow(metadata.Channels.Values.Select(static placement => placement.Stream)))
         {
             foreach (var channel in _byGroup.Values)
             {

@@ -1,5 +1,4 @@
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Metadata;
 
 namespace Bayou.Grains.Streams;
 
@@ -10,10 +9,10 @@ internal sealed class StreamCopiers
 
     public static bool Copies(StreamSettings? stream) => stream is { Mirror: not null } or { Sources.Length: > 0 };
 
-    /// <summary>Updates the list of copying streams from the placements; false if nothing changed.</summary>
-    public bool Follow(IEnumerable<ChannelPlacement> placements)
+    /// <summary>Updates the list of copying streams from the settings of all; false if nothing changed.</summary>
+    public bool Follow(IEnumerable<StreamSettings?> streams)
     {
-        var copying = placements.Select(static placement => placement.Stream!).Where(Copies).ToArray();
+        var copying = streams.OfType<StreamSettings>().Where(Copies).ToArray();
         if (copying.SequenceEqual(_copying))
         {
             return false;
