@@ -5,7 +5,10 @@ namespace Bayou.Grains.Streams;
 /// <summary>Tracks which streams mirror or source which others, according to the metadata. On the metadata's worker, except for <see cref="Of"/>.</summary>
 internal sealed class StreamCopiers
 {
-    private volatile StreamSettings[] _copying = [];
+    private StreamSettings[] _copying = [];
+
+    /// <summary>Made once for each change, since thousands of origins may ask after it. Most clusters have no origin that asks.</summary>
+    private volatile Lazy<ILookup<string, StreamCopier>> _byOrigin = new(static () => ListByOrigin([]));
 
     public static bool Copies(StreamSettings? stream) => stream is { Mirror: not null } or { Sources.Length: > 0 };
 
@@ -19,17 +22,19 @@ internal sealed class StreamCopiers
         }
 
         _copying = copying;
+        _byOrigin = new(() => ListByOrigin(copying));
         return true;
     }
 
     /// <summary>The streams that mirror or source the named stream, but for those that read by one of its consumers. Any thread.</summary>
-    public StreamCopier[] Of(string name) =>
-    [
-        .. from stream in _copying
-           from origin in stream.Mirror is { } mirror ? [mirror] : stream.Sources
-           where origin.IsLocal && origin.KeyBeside(stream.Name) == name && origin.Consumer.Length == 0
-           select new StreamCopier(origin.CopierOf(stream.Name), origin.Filters),
-    ];
+    public StreamCopier[] Of(string name) => [.. _byOrigin.Value[name]];
+
+    private static ILookup<string, StreamCopier> ListByOrigin(StreamSettings[] copying) =>
+        (from stream in copying
+         from origin in stream.Mirror is { } mirror ? [mirror] : stream.Sources
+         where origin.IsLocal && origin.Consumer.Length == 0
+         select (Origin: origin.KeyBeside(stream.Name), Copier: new StreamCopier(origin.CopierOf(stream.Name), origin.Filters)))
+        .ToLookup(static one => one.Origin, static one => one.Copier, StringComparer.Ordinal);
 }
 
 /// <summary>A stream that mirrors or sources another one.</summary>
