@@ -5,6 +5,7 @@ using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
@@ -80,7 +81,7 @@ public sealed class MemberPushTests
         Assert.Equal(SiloNumber.None, push.Home);
 
         // After a failure to send, the silo gets nothing for a while.
-        push.ComeBack(now: 1);
+        push.ComeBack(now: 1, CallTimes.Default);
         push.Follow(home, [new SequenceRange(5, 5)], now: 1 + TimeSpan.TicksPerMillisecond);
         Assert.Equal(SiloNumber.None, push.Home);
         push.Follow(home, [new SequenceRange(5, 5)], now: 2 * TimeSpan.TicksPerSecond);
