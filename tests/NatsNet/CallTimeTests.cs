@@ -15,7 +15,7 @@ public sealed class CallTimeTests
     {
         using var directory = new TemporaryDirectory();
         var file = directory.File("server.conf");
-        await File.WriteAllTextAsync(file, "bayou { calls { step_timeout: 10m } }", Token);
+        await File.WriteAllTextAsync(file, "bayou { calls { step_timeout: 600s } }", Token);
         await using var server = await GrainServer.StartAsync("-js", "-c", file);
         var created = await server.Grains.GetGrain<IStreamsGrain>(0).CreateAsync(new StreamSettings { Name = "S", Subjects = ["s"], Replicas = 1 });
 

@@ -38,7 +38,7 @@ internal static class CallsSchema
                 return set(times, time);
             }
 
-            reader.Refuse(entry, "a time from 1ms to 10m");
+            reader.Refuse(entry, "a time from 1ms to 600s");
             return times;
         });
 }

@@ -64,7 +64,7 @@ internal static class RootSchema
         Option.Duration<ServerOptions>("request_timeout", (o, value) => o with { Streaming = o.Streaming with { RequestTimeout = value } })
             .Means("Time that a client request may wait for the cluster.", "10s"),
         Option.Block<ServerOptions>("calls", CallsSchema.Keys, CallsSchema.Read)
-            .Means("Times of [calls between servers](../internals/calls.md) and of their retries, each from 1ms to 10m."),
+            .Means("Times of [calls between servers](../internals/calls.md) and of their retries, each from 1ms to 600s."),
         Option.Duration<ServerOptions>("majority_timeout", (o, value) => o with { Streaming = o.Streaming with { MajorityTimeout = value } })
             .Means("Time without a majority of the cluster after which streaming requests are refused.", "2s"),
         Option.Integer<ServerOptions>("start_buffer", (o, value) => o with { Streaming = o.Streaming with { StartBufferBytes = value } })
