@@ -45,10 +45,8 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
         lock (_gate)
         {
             var share = Open(filter);
-            var member = create(share);
-            share.Members.Add(member);
-            share.MemberIds.Add(member.Id);
-            return member;
+            share.Members.Add(create(share));
+            return share.Members[^1];
         }
     }
 
@@ -57,7 +55,7 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     {
         lock (_gate)
         {
-            return _open.GetValueOrDefault(key)?.MemberIds.Contains(id) == true;
+            return _open.GetValueOrDefault(key)?.Members.Exists(member => member.Id == id) == true;
         }
     }
 
@@ -117,11 +115,7 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     {
         lock (_gate)
         {
-            if (share.Members.RemoveAll(static member => member.IsOver) > 0)
-            {
-                share.MemberIds.IntersectWith(share.Members.Select(static member => member.Id));
-            }
-
+            share.Members.RemoveAll(static member => member.IsOver);
             var isIdle = share.Members.Count == 0 && share.Dismissals.Count == 0;
             if (isIdle && _open.GetValueOrDefault(share.Key) == share)
             {
