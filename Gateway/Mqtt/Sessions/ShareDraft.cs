@@ -8,19 +8,16 @@ internal sealed class ShareDraft
     /// <summary>Most open messages of all members together, since each write of the record lists them.</summary>
     private const int MaxOpen = 16_384;
 
-    private readonly List<MemberRecord> _members;
+    private readonly MemberList _members;
     private readonly SortedSet<ulong> _returned;
     private readonly Predicate<string> _isReachable;
-
-    /// <summary>Where each member was last seen in the list. Every member is settled in each update, so a search for each would take the square.</summary>
-    private readonly Dictionary<long, int> _places = [];
 
     /// <param name="stored">The current version; null if there is none.</param>
     /// <param name="isReachable">Whether a server can be reached. Members at the others get no messages.</param>
     public ShareDraft(SessionRecord? stored, Predicate<string> isReachable)
     {
         var share = stored?.Share ?? new();
-        (_members, _returned, Position, _isReachable) = ([.. share.Members], [.. share.Returned], stored?.Position ?? 0, isReachable);
+        (_members, _returned, Position, _isReachable) = (new(share.Members), [.. share.Returned], stored?.Position ?? 0, isReachable);
     }
 
     /// <summary>Every message up to this sequence has been dealt.</summary>
@@ -33,10 +30,10 @@ internal sealed class ShareDraft
     public bool HasProgress { get; private set; }
 
     /// <summary>The server of the member that gets the next message; null if no member has room.</summary>
-    public string? NextServer => _members.Find(member => RoomOf(member) > 0 && _isReachable(member.Server!))?.Server;
+    public string? NextServer => _members.All.FirstOrDefault(member => RoomOf(member) > 0 && _isReachable(member.Server!))?.Server;
 
     /// <summary>The number of messages that the members have room for.</summary>
-    public int Room => _members.Sum(RoomOf);
+    public int Room => _members.All.Sum(RoomOf);
 
     /// <summary>Adds a member in place of the session's earlier connections. Does nothing if it is there, or a later connection is.</summary>
     /// <param name="member">The member.</param>
@@ -44,42 +41,45 @@ internal sealed class ShareDraft
     /// <param name="end">The end of the log, where the shared subscription begins if it has no other member.</param>
     public void Join(MemberRecord member, bool isResumed, ulong end)
     {
-        if (_members.Exists(other => other.Id == member.Id || (other.Session == member.Session && other.Epoch > member.Epoch)))
+        var ofSession = _members.FindOfSession(member.Session);
+        if (_members.Find(member.Id) is not null || ofSession.Exists(other => other.Epoch > member.Epoch))
         {
             return;
         }
 
-        if (!_members.Exists(other => other.Window > 0 && (isResumed || other.Session != member.Session)))
+        // A session that has not resumed its subscription has no claim to what waited for its earlier connections.
+        var isFirst = _members.SubscribedCount == (isResumed ? 0 : ofSession.Count(static other => other.Window > 0));
+        foreach (var former in ofSession.Where(other => other.Epoch < member.Epoch))
         {
-            _members.RemoveAll(IsReplaced);
+            Dismiss(former.Id, stays: false);
+        }
+
+        if (isFirst)
+        {
             _returned.Clear();
             Position = Math.Max(Position, end);
         }
 
-        _members.FindAll(IsReplaced).ForEach(former => Dismiss(former.Id, stays: false));
         _members.Add(member);
         MustBeStored = true;
-
-        bool IsReplaced(MemberRecord other) => other.Session == member.Session && other.Epoch < member.Epoch;
     }
 
     /// <summary>Takes what a member has done with its messages. One that has unsubscribed leaves with its last message.</summary>
     public void Settle(long id, IReadOnlySet<ulong> completed, IReadOnlySet<ulong> refused, bool isSubscribed)
     {
-        var index = FindPlace(id);
-        if (index < 0 || _members[index].Server is null)
+        if (_members.Find(id) is not { Server: not null } former)
         {
             return;
         }
 
-        var former = _members[index];
         var givenBack = Array.FindAll(former.Taken, refused.Contains);
-        var member = _members[index] = former with
+        var member = former with
         {
             Window = isSubscribed ? former.Window : 0,
             Taken = Array.FindAll(former.Taken, sequence => !completed.Contains(sequence) && !refused.Contains(sequence)),
             Refused = [.. former.Refused, .. givenBack],
         };
+        _members.Replace(member);
         _returned.UnionWith(givenBack);
         HasProgress |= member.Taken.Length < former.Taken.Length;
         MustBeStored |= givenBack.Length > 0 || member.Window != former.Window;
@@ -92,15 +92,13 @@ internal sealed class ShareDraft
     /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
     public void Dismiss(long id, bool stays)
     {
-        var index = _members.FindIndex(member => member.Id == id);
-        if (index < 0 || (stays && _members[index].Server is null))
+        if (_members.Find(id) is not { } member || (stays && member.Server is null))
         {
             return;
         }
 
-        var member = _members[index];
         _returned.UnionWith(member.Taken);
-        _members.RemoveAt(index);
+        _members.Remove(id);
         if (stays && member.Window > 0)
         {
             _members.Add(member with { Server = null, Taken = [], Refused = [] });
@@ -113,7 +111,7 @@ internal sealed class ShareDraft
     /// <param name="next">The next messages after <see cref="Position"/>. Those that are not wanted are passed over.</param>
     public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next)
     {
-        var hands = _members.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server))
+        var hands = _members.All.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server))
             .Select(member => new Hand(member, RoomOf(member))).ToList();
         foreach (var sequence in hands.Count > 0 ? _returned.ToList() : [])
         {
@@ -135,9 +133,11 @@ internal sealed class ShareDraft
             (Position, MustBeStored) = (sequence, true);
         }
 
-        var dealtTo = hands.Select(static hand => hand.Member.Id).ToHashSet();
-        _members.RemoveAll(member => dealtTo.Contains(member.Id));
-        _members.AddRange(hands.Select(static hand => hand.Member with { Taken = [.. hand.Member.Taken, .. hand.Dealt] }));
+        foreach (var hand in hands)
+        {
+            _members.Remove(hand.Member.Id);
+            _members.Add(hand.Member with { Taken = [.. hand.Member.Taken, .. hand.Dealt] });
+        }
     }
 
     /// <summary>The record. Without members it is that of a session that has ended, which the stream removes.</summary>
@@ -150,11 +150,11 @@ internal sealed class ShareDraft
             return new SessionRecord { ClientId = filter, Log = log, Position = Position, Share = new() };
         }
 
-        var share = new ShareRecord { Members = [.. _members], Returned = [.. _returned] };
-        if (_members.Exists(static member => member.Refused.Length > 0))
+        var share = new ShareRecord { Members = [.. _members.All], Returned = [.. _returned] };
+        if (_members.All.Any(static member => member.Refused.Length > 0))
         {
             var open = share.ListOpen().ToHashSet();
-            share = share with { Members = [.. _members.Select(member => member with { Refused = Array.FindAll(member.Refused, open.Contains) })] };
+            share = share with { Members = [.. _members.All.Select(member => member with { Refused = Array.FindAll(member.Refused, open.Contains) })] };
         }
 
         return new SessionRecord
@@ -184,23 +184,6 @@ internal sealed class ShareDraft
         }
 
         return false;
-    }
-
-    /// <summary>The index of a member; -1 if there is none. Only after a member has come or gone is the list read again.</summary>
-    private int FindPlace(long id)
-    {
-        if (_places.TryGetValue(id, out var known) && known < _members.Count && _members[known].Id == id)
-        {
-            return known;
-        }
-
-        _places.Clear();
-        for (var i = 0; i < _members.Count; i++)
-        {
-            _places[_members[i].Id] = i;
-        }
-
-        return _places.GetValueOrDefault(id, -1);
     }
 
     private int RoomOf(MemberRecord member) =>

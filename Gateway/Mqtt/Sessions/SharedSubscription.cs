@@ -63,6 +63,9 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>The members at this server. Guarded by the lock of <see cref="SharedSubscriptions"/>, as are the dismissals.</summary>
     public List<ShareMember> Members { get; } = [];
 
+    /// <summary>The ids of <see cref="Members"/>, since each sweep asks for every one.</summary>
+    public HashSet<long> MemberIds { get; } = [];
+
     /// <summary>The members whose connections or sessions the sweeper has found ended, each with whether it stays.</summary>
     public Dictionary<long, bool> Dismissals { get; } = [];
 

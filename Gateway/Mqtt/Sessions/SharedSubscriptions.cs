@@ -45,8 +45,10 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
         lock (_gate)
         {
             var share = Open(filter);
-            share.Members.Add(create(share));
-            return share.Members[^1];
+            var member = create(share);
+            share.Members.Add(member);
+            share.MemberIds.Add(member.Id);
+            return member;
         }
     }
 
@@ -55,7 +57,7 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     {
         lock (_gate)
         {
-            return _open.GetValueOrDefault(key)?.Members.Exists(member => member.Id == id) == true;
+            return _open.GetValueOrDefault(key)?.MemberIds.Contains(id) == true;
         }
     }
 
@@ -115,7 +117,11 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     {
         lock (_gate)
         {
-            share.Members.RemoveAll(static member => member.IsOver);
+            if (share.Members.RemoveAll(static member => member.IsOver) > 0)
+            {
+                share.MemberIds.IntersectWith(share.Members.Select(static member => member.Id));
+            }
+
             var isIdle = share.Members.Count == 0 && share.Dismissals.Count == 0;
             if (isIdle && _open.GetValueOrDefault(share.Key) == share)
             {
