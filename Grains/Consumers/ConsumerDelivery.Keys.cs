@@ -1,7 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Records;
 using Bayou.Storage;
 
 namespace Bayou.Grains.Consumers;

@@ -2,7 +2,7 @@ using Bayou.Grains.Backups;
 
 namespace Bayou.Silo.BackupPlaces;
 
-/// <summary>The files and directories in which commands keep backups. Failures are those of <see cref="File"/>.</summary>
+/// <summary>The files and directories in which commands keep backups. They fail as real files do.</summary>
 internal interface IBackupFiles
 {
     bool IsFolder(string path);

@@ -8,7 +8,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
-using Bayou.Hosting.Ports;
 using Bayou.Hosting.Reloading;
 using Bayou.Links;
 using Bayou.Records.Network;
