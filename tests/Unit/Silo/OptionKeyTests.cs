@@ -307,6 +307,14 @@ public sealed class OptionKeyTests
         Assert.Contains(name, Assert.Single(meant.Warnings), StringComparison.Ordinal);
     }
 
+    /// <summary>A wait for news of a quiet stream is answered after two seconds, and would time out each time.</summary>
+    [Fact]
+    public void CallTimeoutThatEndsEveryWatch_IsRefused()
+    {
+        Assert.Contains("a time from 3s to 600s", Assert.Single(Errors(LoadText("bayou { calls { timeout: 2s } }"))), StringComparison.Ordinal);
+        Valid(LoadText("bayou { calls { timeout: 3s } }"));
+    }
+
     [Fact]
     public void AWrongStore_IsRefused() =>
         Assert.Equal("bayou: bayou.conf:1:13: store must be FILE, MEMORY or SQL, not \"tape\"", Assert.Single(Errors(LoadText("streaming { store: tape }"))));

@@ -9,9 +9,12 @@ internal static class CallsSchema
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
 
+    /// <summary>A wait for news of a quiet stream is answered after two seconds, and has to fit into a call.</summary>
+    private static readonly TimeSpan ShortestTimeout = TimeSpan.FromSeconds(3);
+
     public static readonly OptionSchema<CallTimes> Keys = new(
-        Time("timeout", (times, value) => times with { Timeout = value })
-            .Means("Time that a call within a cluster waits for its answer. A call to a server that is declared dead fails sooner.", "10s"),
+        Time("timeout", (times, value) => times with { Timeout = value }, (ShortestTimeout, "3s"))
+            .Means("Time that a call within a cluster waits for its answer, 3s at least. A call to a server that is declared dead fails sooner.", "10s"),
         Time("link_timeout", (times, value) => times with { LinkTimeout = value })
             .Means("Time after which a publish or an ack that was passed on to another server is sent again.", "2s"),
         Time("retry_time", (times, value) => times with { RetryTime = value })
@@ -30,15 +33,15 @@ internal static class CallsSchema
     public static ServerOptions Read(ServerOptions options, ConfigEntry entry, SchemaReader reader) =>
         options with { Streaming = options.Streaming with { Calls = reader.ReadBlock(Keys, entry, "calls", options.Streaming.Calls) } };
 
-    private static ConfigOption<CallTimes> Time(string name, Func<CallTimes, TimeSpan, CallTimes> set) =>
+    private static ConfigOption<CallTimes> Time(string name, Func<CallTimes, TimeSpan, CallTimes> set, (TimeSpan Time, string Text)? shortest = null) =>
         Option.Checked<CallTimes>(name, OptionType.Duration, (times, value, entry, reader) =>
         {
-            if (value is TimeSpan time && time >= Shortest && time <= Longest)
+            if (value is TimeSpan time && time >= (shortest?.Time ?? Shortest) && time <= Longest)
             {
                 return set(times, time);
             }
 
-            reader.Refuse(entry, "a time from 1ms to 600s");
+            reader.Refuse(entry, $"a time from {shortest?.Text ?? "1ms"} to 600s");
             return times;
         });
 }
