@@ -243,8 +243,10 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
     [Fact]
     public async Task The_last_of_sixteen_copies_carries_each_further_identifier_once()
     {
-        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
-        using var client = await ConnectAsync(bayou.Port, 5);
+        // The shared server allows only twenty subscriptions.
+        await using var server = new MqttServer();
+        using var publisher = await ConnectAsync(await server.GetPortAsync(), 5);
+        using var client = await ConnectAsync(server.Port, 5);
         for (var number = 0; number < 32; number++)
         {
             var levels = Enumerable.Range(0, 5).Select(level => (number & (1 << level)) == 0 ? "a" : "+");

@@ -99,8 +99,12 @@ public sealed class UplinkTests : IAsyncLifetime
         {
             User = "me",
             Password = "secret",
+
+            // The first handshake of a program that has just started can take more than the usual two seconds on a busy machine.
+            AuthTimeout = Timeouts.Long,
             Tls = new TlsOptions
             {
+                Timeout = Timeouts.Long,
                 CertificateFile = certificates.CertificateFile("server"),
                 KeyFile = certificates.KeyFile("server"),
                 CaFile = certificates.CaFile,
@@ -176,7 +180,7 @@ public sealed class UplinkTests : IAsyncLifetime
     {
         await using var server = ServerProcess.Begin(Launch(url, flags));
         Assert.Equal(1, await server.ExitAsync());
-        Assert.Contains(reason, server.Log, StringComparison.Ordinal);
+        Assert.True(server.Log.Contains(reason, StringComparison.Ordinal), $"The log lacks \"{reason}\":\n{server.Log}");
     }
 
     /// <summary>Waits until a request of the client is answered again.</summary>
