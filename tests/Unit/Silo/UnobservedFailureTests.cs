@@ -29,13 +29,21 @@ public sealed class UnobservedFailureTests
         var left = new ConcurrentQueue<AggregateException>();
         EventHandler<UnobservedTaskExceptionEventArgs> note = (_, failed) => left.Enqueue(failed.Exception);
         TaskScheduler.UnobservedTaskException += note;
-        UseSerializers();
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
+
+        // The tasks fail on other threads, and are reported only by a collection after that.
+        var isFound = SpinWait.SpinUntil(
+            () =>
+            {
+                UseSerializers();
+                GC.Collect();
+                GC.WaitForPendingFinalizers();
+                return left.Any(static failure =>
+                    failure.InnerException is ObjectDisposedException && ServerProcess.LevelOfUnobserved(failure) == LogLevel.Debug);
+            },
+            TimeSpan.FromMinutes(2));
         TaskScheduler.UnobservedTaskException -= note;
 
-        Assert.Contains(
-            left, static failure => failure.InnerException is ObjectDisposedException && ServerProcess.LevelOfUnobserved(failure) == LogLevel.Debug);
+        Assert.True(isFound, $"No failure counts as harmless among: {string.Join('\n', left)}");
         Assert.Equal(LogLevel.Error, ServerProcess.LevelOfUnobserved(new(new ObjectDisposedException("store"))));
     }
 
