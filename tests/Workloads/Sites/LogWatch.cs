@@ -24,6 +24,9 @@ internal static partial class LogWatch
         // A call to another server has failed.
         "Session lookup of client", "Streaming request on", "Publish lost while", "failed without an answer", "Delivery to consumer",
         "Delivery to subscription", "Resuming the consumers", "Resuming the subscriptions", "to dead-letter channel", "The request to",
+
+        // Orleans could not read or write a grain's state, which is in the metadata and so needs their leader.
+        "Error from storage provider",
     ];
 
     /// <summary>The same for a site whose key may have been changed, or that is restored from a backup.</summary>
