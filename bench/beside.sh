@@ -4,7 +4,8 @@
 #   bench/beside.sh NEW OLD LOAD [set-up...]   two published bayous and bayou-load; set-ups are one, three, leaf and regions
 #
 # A process keeps the speed that its first seconds gave it, so each of the PAIRS (7) has fresh servers, which take short turns.
-# A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls.
+# A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls, and the regular
+# expression in ONLY picks scenarios.
 set -euo pipefail
 NEW=$(realpath "$1") OLD=$(realpath "$2") LOAD=$(realpath "$3") WORK=$(mktemp -d)
 readonly NEW OLD LOAD WORK RATIOS=${RATIOS:-$WORK/ratios}
@@ -20,7 +21,7 @@ stop() {
   rm -rf "$WORK/servers"
 }
 
-# start <side> <number> <settings>. A port is 25, the side, its kind and the number; an @ in the settings stands for the first two.
+# start <side> <number> <settings>. A port is 25, the side, its kind and the number; an @ in the settings stands for the address up to the side.
 start() {
   local folder="$WORK/servers/$1-$2"
   mkdir -p "$folder"
@@ -34,11 +35,16 @@ await() {
   for port in "${monitors[@]}"; do curl -fs -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors "http://127.0.0.1:$port/healthz"; done
 }
 
+is_picked() { [[ $1 =~ ${ONLY:-.} ]]; }
+
 # compare <name of the set-up> <turns> <urls with @> <scenario...>
 compare() {
-  local name=$1 turns=$2 urls=$3
-  shift 3
-  "$LOAD" compare --quiet --repeat "$turns" -a "${urls//@/nats://127.0.0.1:251}" -b "${urls//@/nats://127.0.0.1:252}" "$@" |
+  local name=$1 turns=$2 urls=$3 scenario picked=()
+  for scenario in "${@:4}"; do
+    if is_picked "$name: $scenario"; then picked+=("$scenario"); fi
+  done
+  ((${#picked[@]} > 0)) || return 0
+  "$LOAD" compare --quiet --repeat "$turns" -a "${urls//@/nats://127.0.0.1:251}" -b "${urls//@/nats://127.0.0.1:252}" "${picked[@]}" |
     awk -v name="$name" -v pair="$$.$pair" -v turns="$turns" -v sign="$sign" '
       /^A: / { scenario = $0; sub(/^[^(]*\(/, "", scenario); sub(/ @.*/, "", scenario) }
       scenario && /(msg|req)\/s$/ { for (i = NF - turns; i < NF; i++) print name ": " scenario "\t" pair "\t" sign * log($i); scenario = "" }' >>"$RATIOS"
@@ -48,13 +54,16 @@ compare() {
 order() { "$LOAD" order --server "nats://127.0.0.1:25${1}11" -n 50000 --rounds 1 --ordered-only --hold 0 | sed -n 's/^ordered//p' | tr -dc 0-9; }
 
 one() {
-  local side turn
-  for side in 1 2; do start $side 1 'jetstream { store_dir: data }, mqtt { listen: @41 }, streaming { store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0 } }'; done
+  local side turn rates=()
+  for side in 1 2; do
+    start $side 1 'jetstream { store_dir: data }, mqtt { listen: @41 }, streaming { store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0 } }'
+  done
   await
   compare one 6 @11 'pub -n 1500000' 'pubsub -n 1000000' 'fanout -n 200000' 'request -n 3000' \
     stan-{pub,consume,group,replay}' -n 80000' {js-pub,js-consume,'js-consume --pull',js-replay,kv-put}' -n 60000' \
     'js-pub --sync -p 10 -n 4000' 'kv-get -n 4000' 'kv-watch -n 800'
   compare one 6 @41 'mqtt-pubsub -n 300000' 'mqtt-acked -n 4000'
+  is_picked 'one: order' || return 0
   for turn in 1 2 1 2; do
     rates[turn]=$(order $turn) rates[3 - turn]=$(order $((3 - turn)))
     awk -v pair="$$.$pair" -v sign="$sign" -v a="${rates[1]}" -v b="${rates[2]}" 'BEGIN { print "one: order\t" pair "\t" sign * log(a / b) }' >>"$RATIOS"
