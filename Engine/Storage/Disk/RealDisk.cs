@@ -43,7 +43,7 @@ public sealed class RealDisk : IDisk
     internal RealDisk(string root, bool isShared, Action<string>? log, bool isPortable)
     {
         _root = Path.GetFullPath(root);
-        Directory.CreateDirectory(_root);
+        CreateFolder(_root);
         _kind = FileSystemKind.Of(_root);
         _written = _kind.IsSyncedAsAWhole && !isPortable ? null : new WrittenFiles();
         _lock = Lock(_root, out var hasLocks);
@@ -94,6 +94,20 @@ public sealed class RealDisk : IDisk
         }
 
         return Calls.Measure(directory.FullName).CapacityBytes;
+    }
+
+    /// <summary>Creates a directory and its missing parents, and makes their names durable: a lost name takes all files below it along.</summary>
+    public static DirectoryInfo CreateFolder(string path)
+    {
+        var missing = new List<DirectoryInfo>();
+        for (var folder = new DirectoryInfo(path); folder is { Exists: false, Parent: { } parent }; folder = parent)
+        {
+            missing.Add(folder);
+        }
+
+        var created = Directory.CreateDirectory(path);
+        missing.ForEach(static folder => SyncFolder(folder.Parent!.FullName));
+        return created;
     }
 
     /// <summary>Makes the names in a directory outside any store durable.</summary>

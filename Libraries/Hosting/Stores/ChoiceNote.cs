@@ -19,7 +19,7 @@ internal static class ChoiceNote
     {
         if (!Holds(directory))
         {
-            File.WriteAllText(Path.Combine(directory, Name), Text);
+            NoteFile.Write(directory, Name, Text);
         }
     }
 }

@@ -5,6 +5,7 @@ using Bayou.Hosting.Stores;
 using Bayou.Import;
 using Bayou.Import.JetStream;
 using Bayou.Import.JetStreamCluster;
+using Bayou.Storage.Disk;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Hosting.Takeover;
@@ -111,7 +112,7 @@ internal sealed class ClusterTakeover
         log.Tell("The streams of the cluster have been taken over. This server joins it, and gets its replicas from there");
     }
 
-    private static long RoomOf(ServerOptions options) => new DriveInfo(Directory.CreateDirectory(options.Streaming.Directory).FullName).AvailableFreeSpace;
+    private static long RoomOf(ServerOptions options) => new DriveInfo(RealDisk.CreateFolder(options.Streaming.Directory).FullName).AvailableFreeSpace;
 
     private async Task<bool> TryTakeOverAsync(
         TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)

@@ -1,7 +1,5 @@
-using System.Text;
 using Bayou.Hosting.Stores;
 using Bayou.Import.JetStream;
-using Bayou.Storage.Disk;
 
 namespace Bayou.Hosting.Takeover;
 
@@ -29,8 +27,6 @@ internal static class TakeoverNote
     public static void Write(string directory, LocalFiles files, Guid awaited)
     {
         ChoiceNote.Write(directory);
-        using var file = File.Create(Path.Combine(directory, Name));
-        file.Write(Encoding.ASCII.GetBytes($"{files.Fingerprint(withTimes: false)}\n{awaited}\n"));
-        FileSync.Run(file);
+        NoteFile.Write(directory, Name, $"{files.Fingerprint(withTimes: false)}\n{awaited}\n");
     }
 }

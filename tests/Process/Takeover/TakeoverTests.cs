@@ -1,5 +1,6 @@
 using System.Net;
 using Bayou.ProcessTests.Importing;
+using Bayou.ProcessTests.Tracing;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -32,6 +33,21 @@ public sealed class TakeoverTests
         Assert.Contains("nats-server has written there since they were taken over", bayou.Log, StringComparison.Ordinal);
         Assert.Contains($"bayou import --from {site.Store} -dir NEW", bayou.Log, StringComparison.Ordinal);
         Assert.Equal(3, await CountAsync(site));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Takeover_whose_note_cannot_be_synced_leaves_no_store()
+    {
+        using var site = new Site();
+        await (await FillAsync(site, count: 1)).DisposeAsync();
+        var note = Path.Combine(site.Store, "import.partial", "TAKEOVER");
+
+        var (exitCode, output) = await Strace.RunWithFailingSyncsOfAsync(note, "import", "--from", site.Store, "-c", site.Configuration);
+
+        Assert.True(exitCode == 1, output);
+        Assert.Contains($"sync of {note} failed", output, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(site.Store, "IDENT.*"));
     }
 
     [Fact]

@@ -39,6 +39,17 @@ internal static class Strace
         ]);
     }
 
+    /// <summary>Runs a command of the program in which the syncs of one file fail.</summary>
+    public static Task<(int ExitCode, string Output)> RunWithFailingSyncsOfAsync(string path, params string[] arguments)
+    {
+        Require();
+        return Programs.TryAsync(
+        [
+            Program, "-f", "--seccomp-bpf", "-o", "/dev/null", "-P", path, "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:error=EIO",
+            ServerProgram.Path, .. arguments,
+        ]);
+    }
+
     /// <summary>Makes a call of a running server fail, counted from now on. Returns once the tracer is at work.</summary>
     public static Task<Process> FailRunningAsync(int processId, string output, string call, string path) =>
         AttachAsync(processId, FailureOptions(output, call, path, number: 1));
