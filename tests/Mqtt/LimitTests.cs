@@ -18,6 +18,37 @@ public sealed class LimitTests(SharedServer server)
         Assert.Equal(1, await ReadMetricAsync("mqtt.max_subscriptions"));
     }
 
+    [Fact]
+    public async Task A_full_shared_subscription_takes_only_its_members_back()
+    {
+        const string Filter = "$share/workers/jobs";
+        await using var small = new MqttServer { MoreMqtt = "max_share_members: 2" };
+        var (lasting, passing, late) = (Hello.Lasting(5), Hello.Lasting(5), Hello.Lasting(5));
+        using var away = await ConnectAsync(await small.GetPortAsync(), lasting);
+        Assert.Equal(1, await away.SubscribeAsync(Filter, 1));
+        await away.DisconnectAsync();
+
+        // With QoS 0 a session keeps the subscription while it is away, and gives up its place.
+        using var leaving = await ConnectAsync(small.Port, passing);
+        Assert.Equal(0, await leaving.SubscribeAsync(Filter));
+        using var refused = await ConnectAsync(small.Port, late);
+        Assert.Equal([1, 0x97], await refused.SubscribeAsync([("other", 1), (Filter, 1)]));
+        Assert.Equal(0x11, await refused.UnsubscribeAsync(Filter));
+        Assert.Equal(1, await ReadMetricAsync("mqtt.max_share_members", small));
+        await leaving.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => await refused.SubscribeAsync(Filter, 1) == 1);
+
+        var refusals = await ReadMetricAsync("mqtt.max_share_members", small);
+        using var suspended = await ConnectAsync(small.Port, passing);
+        using var back = await ConnectAsync(small.Port, lasting);
+        Assert.Equal(refusals + 1, await ReadMetricAsync("mqtt.max_share_members", small));
+        Assert.Equal(0, await refused.UnsubscribeAsync(Filter));
+        await refused.PublishAsync("jobs", "job");
+        Assert.Equal("job", await back.TakeAsync());
+        await suspended.PingAsync();
+        Assert.Equal(0, await suspended.UnsubscribeAsync(Filter));
+    }
+
     [Theory, InlineData(0, true), InlineData(3601, true), InlineData(3600, false)]
     public async Task A_client_that_asks_for_a_longer_keep_alive_is_told_the_longest(int seconds, bool isTold)
     {

@@ -241,12 +241,13 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
     }
 
     [Fact]
-    public async Task The_last_of_sixteen_copies_carries_each_further_identifier_once()
+    public async Task The_last_of_sixteen_copies_carries_each_further_identifier_once_also_when_it_is_repeated()
     {
         // The shared server allows only twenty subscriptions.
         await using var server = new MqttServer();
         using var publisher = await ConnectAsync(await server.GetPortAsync(), 5);
-        using var client = await ConnectAsync(server.Port, 5);
+        var hello = Hello.Lasting(5);
+        using var client = await ConnectAsync(server.Port, hello);
         for (var number = 0; number < 32; number++)
         {
             var levels = Enumerable.Range(0, 5).Select(level => (number & (1 << level)) == 0 ? "a" : "+");
@@ -255,13 +256,21 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
 
         await client.SubscribeAsync($"{_topic}/#", 1, [0x0B, 20]);
         await publisher.PublishAsync($"{_topic}/a/a/a/a/a", "many");
-        var identifiers = new List<int>();
-        for (var copy = 0; copy < 16; copy++)
-        {
-            identifiers.AddRange((await client.ReceiveAsync()).Properties.Chunk(2).Select(static property => (int)property[1]));
-        }
+        Assert.Equal(Enumerable.Range(1, 20), await ReceiveIdentifiersAsync(client));
+        await client.DisconnectAsync();
+        using var again = await ConnectAsync(server.Port, hello);
+        Assert.Equal(Enumerable.Range(1, 20), await ReceiveIdentifiersAsync(again));
 
-        Assert.Equal(Enumerable.Range(1, 20), identifiers.Order());
+        static async Task<IEnumerable<int>> ReceiveIdentifiersAsync(Wire receiver)
+        {
+            var identifiers = new List<int>();
+            for (var copy = 0; copy < 16; copy++)
+            {
+                identifiers.AddRange((await receiver.ReceiveAsync()).Properties.Chunk(2).Select(static property => (int)property[1]));
+            }
+
+            return identifiers.Order();
+        }
     }
 
     [Fact]

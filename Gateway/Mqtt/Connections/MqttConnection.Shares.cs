@@ -28,23 +28,42 @@ internal sealed partial class MqttConnection
     private async Task PrepareSharesAsync() => _storesShares ??= await _account!.Stores.TryRaiseLevelAsync();
 
     /// <summary>Called after shared subscriptions have begun or ended, and the session is saved.</summary>
-    private async Task UpdateSharesAsync(bool isResumed)
+    /// <returns>The filters of those that were full.</returns>
+    private async Task<HashSet<string>> UpdateSharesAsync(bool isResumed)
     {
-        if (_storesShares == true)
-        {
-            await _session!.UpdateSharesAsync(_account!.Shares, isResumed);
-        }
-        else
+        if (_storesShares != true)
         {
             var hasShares = _session!.Subscriptions.Any(static one => one.Filter.Group is not null);
             _account!.Shares.SetUpgrade(this, hasShares ? UpgradeSharesAsync : null);
+            return [];
+        }
+
+        var full = await _session!.UpdateSharesAsync(_account!.Shares, isResumed, Options.Mqtt.MaxShareMembers);
+        if (full.Count > 0)
+        {
+            full.ForEach(filter => RefuseMember(_subscriptions.Find(filter)!, isResumed));
+            _session.Subscribe(_subscriptions, end: 0);
+        }
+
+        return [.. full];
+    }
+
+    /// <summary>Ends a subscription for which there is no room. One of an earlier connection is only hidden, so that the next one tries again.</summary>
+    private void RefuseMember(SessionSubscription subscription, bool isResumed)
+    {
+        CountLimit("mqtt.max_share_members");
+        var refusal = Refuse(subscription.Record, ReasonCode.QuotaExceeded, "it has as many members as mqtt.max_share_members allows");
+        EndSubscription(subscription);
+        if (isResumed)
+        {
+            _subscriptions.Set(new SessionSubscription(subscription.Record, subscription.Filter) { Refusal = refusal });
         }
     }
 
     /// <summary>The client has to connect again, for its queue groups to get their new names. It joins first, so that messages wait for it meanwhile.</summary>
     private async Task UpgradeSharesAsync()
     {
-        await _session!.UpdateSharesAsync(_account!.Shares, isResumed: true);
+        await _session!.UpdateSharesAsync(_account!.Shares, isResumed: true, Options.Mqtt.MaxShareMembers);
         Close(ReasonCode.AdministrativeAction);
     }
 

@@ -184,9 +184,10 @@ internal sealed partial class MqttConnection
             await session.SaveAsync();
         }
 
-        if (hasShares)
+        if (hasShares && await UpdateSharesAsync(isResumed: false) is { Count: > 0 } full)
         {
-            await UpdateSharesAsync(isResumed: false);
+            results = [.. results.Zip(packet.Filters, (result, requested) => full.Contains(requested.Filter) ? ReasonCode.QuotaExceeded : result)];
+            await session.SaveAsync();
         }
 
         var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
@@ -207,16 +208,8 @@ internal sealed partial class MqttConnection
                 return ReasonCode.NoSubscriptionExisted;
             }
 
-            _subscriptions.Remove(subscription);
+            EndSubscription(subscription);
             readLog |= subscription.Record.ReadsLog;
-            foreach (var pattern in subscription.Filter.Patterns)
-            {
-                if (Connection.Subscriptions.Find(SidOf(pattern, filter)) is { } core)
-                {
-                    Connection.End(core);
-                }
-            }
-
             return ReasonCode.Success;
         });
         session.Subscribe(_subscriptions, end: 0);
@@ -231,6 +224,18 @@ internal sealed partial class MqttConnection
         }
 
         _output!.Send(PacketWriter.UnsubAck(_isVersion5, packet.Id, results));
+    }
+
+    private void EndSubscription(SessionSubscription subscription)
+    {
+        _subscriptions.Remove(subscription);
+        foreach (var pattern in subscription.Filter.Patterns)
+        {
+            if (Connection.Subscriptions.Find(SidOf(pattern, subscription.Record.Filter)) is { } core)
+            {
+                Connection.End(core);
+            }
+        }
     }
 
     /// <summary>Begins the core subscriptions of a filter, or gives those that it has new options.</summary>

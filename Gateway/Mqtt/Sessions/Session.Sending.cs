@@ -321,7 +321,7 @@ internal sealed partial class Session : ILogReader
         SaveSoon();
         var record = new DeliveryRecord(_lastId, waiting.Message.Sequence, waiting.Qos, waiting.IsRetained)
         {
-            Identifier = waiting.Identifiers is [var only] ? only : 0,
+            Identifier = waiting.Identifiers is [var first, ..] ? first : 0,
             ShowsRetain = waiting is { ShowsRetain: true, IsRetained: false },
         };
         return _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount, Member = waiting.Member };
@@ -430,15 +430,24 @@ internal sealed partial class Session : ILogReader
                 return true;
             }
 
-            var waiting = (record.IsRetained ? null : Match(message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
+            var waiting = (record.IsRetained ? null : Match(_subscriptions, Key, message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
             waiting.ShowsRetain |= record.IsRetained || record.ShowsRetain;
-            waiting.Identifiers = record.Identifier != 0 ? [record.Identifier]
-                : Array.Exists(waiting.Copies, static copy => copy.Identifiers is []) ? []
-                : waiting.Identifiers;
+            waiting.Identifiers = IdentifiersAgain(record, waiting);
             Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, Copies = [] });
         }
 
         return true;
+    }
+
+    /// <summary>The identifiers of a repeated copy. Its record has only the first, so the last of all copies gets the others from a new match.</summary>
+    private static int[] IdentifiersAgain(DeliveryRecord record, Waiting matched)
+    {
+        if (record.Identifier == 0)
+        {
+            return Array.Exists(matched.Copies, static copy => copy.Identifiers is []) ? [] : matched.Identifiers;
+        }
+
+        return matched.Copies is [.., { Identifiers: [var first, ..] } last] && first == record.Identifier ? last.Identifiers : [record.Identifier];
     }
 
     /// <summary>Reads the messages of the log that may be older than the retained ones, and then these.</summary>
@@ -577,7 +586,7 @@ internal sealed partial class Session : ILogReader
     private void TakeFromLog(StoredMessage message)
     {
         _read = message.Sequence;
-        if (Match(message) is { } waiting)
+        if (Match(_subscriptions, Key, message) is { } waiting)
         {
             Enqueue(waiting);
             foreach (var copy in waiting.Copies)
@@ -592,16 +601,16 @@ internal sealed partial class Session : ILogReader
     /// <summary>
     /// A message of the log is sent once for each subscription identifier, with the highest QoS of the subscriptions that have it. Null if none wants it.
     /// </summary>
-    private Waiting? Match(StoredMessage message, bool isAgain = false)
+    internal static Waiting? Match(SessionSubscription[] subscriptions, string key, StoredMessage message, bool isAgain = false)
     {
         var subject = message.EncodeSubject();
         var (headers, found) = (message.Headers, (Waiting?)null);
         List<int>? further = null;
-        foreach (var subscription in _subscriptions)
+        foreach (var subscription in subscriptions)
         {
             var record = subscription.Record;
             if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Matches(subject)
-                || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), Key)))
+                || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), key)))
             {
                 continue;
             }
@@ -654,7 +663,7 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>A message in the queue, with the subject that the client sees.</summary>
-    private sealed record Waiting(StoredMessage Message, byte[] Subject)
+    internal sealed record Waiting(StoredMessage Message, byte[] Subject)
     {
         public byte Qos { get; set; }
 
@@ -684,7 +693,7 @@ internal sealed partial class Session : ILogReader
         public Delivery? Delivery { get; set; }
     }
 
-    private sealed class Delivery(DeliveryRecord record)
+    internal sealed class Delivery(DeliveryRecord record)
     {
         public DeliveryRecord Record { get; set; } = record;
 

@@ -30,7 +30,9 @@ internal sealed partial class Session
     /// </summary>
     /// <param name="shares">The shared subscriptions of the account.</param>
     /// <param name="isResumed">Whether the subscriptions are those of an earlier connection.</param>
-    public Task UpdateSharesAsync(SharedSubscriptions shares, bool isResumed)
+    /// <param name="maxMembers">The number of members at which a shared subscription is full.</param>
+    /// <returns>The filters of the shared subscriptions that were full.</returns>
+    public async Task<List<string>> UpdateSharesAsync(SharedSubscriptions shares, bool isResumed, int maxMembers)
     {
         List<ShareMember> changed = [];
         lock (_gate)
@@ -53,15 +55,22 @@ internal sealed partial class Session
                 }
 
                 var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
-                _memberships[filter] = member = shares.Add(filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription });
+                _memberships[filter] = member = shares.Add(
+                    filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription, MaxMembers = maxMembers });
                 _members.Add(member);
                 changed.Add(member);
             }
+        }
 
+        await Task.WhenAll(changed.Select(static member => member.Share.SaveAsync()));
+        var full = changed.FindAll(static member => member.IsRefused).ConvertAll(static member => member.Subscription.Record.Filter);
+        lock (_gate)
+        {
+            full.ForEach(filter => _memberships.Remove(filter));
             _members.RemoveAll(static member => member.IsOver);
         }
 
-        return Task.WhenAll(changed.Select(static member => member.Share.SaveAsync()));
+        return full;
     }
 
     /// <summary>Gives back the messages that the client has not acknowledged. Called after <see cref="StopAsync"/>.</summary>

@@ -39,12 +39,19 @@ internal sealed class ShareDraft
     /// <param name="member">The member.</param>
     /// <param name="isResumed">Whether the session had this subscription before its connection began.</param>
     /// <param name="end">The end of the log, where the shared subscription begins if it has no other member.</param>
-    public void Join(MemberRecord member, bool isResumed, ulong end)
+    /// <param name="maxMembers">The number of members at which no further session may join.</param>
+    /// <returns>False if the member is refused for that limit.</returns>
+    public bool Join(MemberRecord member, bool isResumed, ulong end, int maxMembers = int.MaxValue)
     {
         var ofSession = _members.FindOfSession(member.Session);
         if (_members.Find(member.Id) is not null || ofSession.Exists(other => other.Epoch > member.Epoch))
         {
-            return;
+            return true;
+        }
+
+        if (ofSession.Count == 0 && _members.Count >= maxMembers)
+        {
+            return false;
         }
 
         // A session that has not resumed its subscription has no claim to what waited for its earlier connections.
@@ -62,6 +69,7 @@ internal sealed class ShareDraft
 
         _members.Add(member);
         MustBeStored = true;
+        return true;
     }
 
     /// <summary>Takes what a member has done with its messages. One that has unsubscribed leaves with its last message.</summary>

@@ -38,6 +38,12 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     /// <summary>The subscription with its newest options.</summary>
     public required SessionSubscription Subscription { get; set; }
 
+    /// <summary>The number of members at which it is refused.</summary>
+    public required int MaxMembers { private get; init; }
+
+    /// <summary>Whether the shared subscription was full. The member is then over without having been listed.</summary>
+    public bool IsRefused { get; private set; }
+
     /// <summary>Whether a stored record has listed it.</summary>
     public bool HasJoined { get; private set; }
 
@@ -121,7 +127,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         {
             if (!HasJoined)
             {
-                draft.Join(joining, isResumed, end);
+                IsRefused = !draft.Join(joining, isResumed, end, MaxMembers);
             }
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
@@ -144,7 +150,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             _completed.IntersectWith(taken);
             _refused.IntersectWith(taken);
             (_taken, _hasUnread, HasJoined, _isOver) = (taken, _unread.Count > 0, true, stored?.Server is null);
-            isExpelled = _isOver && _isSubscribed && _stays is null;
+            isExpelled = _isOver && _isSubscribed && _stays is null && !IsRefused;
         }
 
         if (isExpelled)

@@ -115,7 +115,7 @@ internal sealed record SubscriptionRecord
 /// <param name="IsReleased">Whether the client has it, so that only PUBREL is sent again.</param>
 internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Qos, bool IsRetained = false, bool IsReleased = false)
 {
-    /// <summary>Its subscription identifier, if it had exactly one; otherwise 0.</summary>
+    /// <summary>The first of its subscription identifiers; 0 if it had none.</summary>
     public int Identifier { get; init; }
 
     /// <summary>Whether a message of the log was sent with the retain flag. The subscription that asked for this may have ended before a repetition.</summary>

@@ -41,6 +41,9 @@ public sealed record MqttOptions
     /// <summary>Topic filters of one session (<c>max_subscriptions</c>). Default 50,000.</summary>
     public int MaxSubscriptions { get; init; } = 50_000;
 
+    /// <summary>Members of one shared subscription, those that are away included (<c>max_share_members</c>). Default 10,000.</summary>
+    public int MaxShareMembers { get; init; } = 10_000;
+
     /// <summary>Sessions that are away in an account, at which no further one may outlive its connection (<c>max_sessions</c>). Default 1,000,000.</summary>
     public int MaxSessions { get; init; } = 1_000_000;
 

@@ -38,6 +38,9 @@ internal static class MqttSchema
             .Reloads("Gateway.Mqtt.MaxWaiting", "MQTT max_waiting"),
         Set<int>("max_subscriptions", Option.Int32, (m, value) => m with { MaxSubscriptions = value }).Within(1, ushort.MaxValue)
             .Means("Topic filters of one session.", "50000").Reloads("Gateway.Mqtt.MaxSubscriptions", "MQTT max_subscriptions"),
+        Set<int>("max_share_members", Option.Int32, (m, value) => m with { MaxShareMembers = value }).Within(1, ushort.MaxValue)
+            .Means("Members of one shared subscription, those that are away included. Each write of it lists them all.", "10000")
+            .Reloads("Gateway.Mqtt.MaxShareMembers", "MQTT max_share_members"),
         Set<int>("max_sessions", Option.Int32, (m, value) => m with { MaxSessions = value }).Within(1, int.MaxValue)
             .Means("Sessions of an account whose clients are away. At this number, a new client is refused if it asks for a session that lasts.", "1000000")
             .Reloads("Gateway.Mqtt.MaxSessions", "MQTT max_sessions"),
