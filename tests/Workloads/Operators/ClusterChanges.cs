@@ -97,8 +97,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         }
     }
 
-    /// <summary>Removes a live server, which hands over what it has.</summary>
-    public async Task RemoveAsync(Server server)
+    /// <summary>Removes a live server, which hands over what it has; false if it has stayed.</summary>
+    public async Task<bool> RemoveAsync(Server server)
     {
         var (asked, isRemoved) = (OtherThan(server), false);
         await hands.HoldAsync(server, () => hands.HoldAsync(asked, async () =>
@@ -115,6 +115,8 @@ internal sealed class ClusterChanges(SiteOperator hands, Random random)
         {
             await RejoinAsync(server, asked, "a live server is removed");
         }
+
+        return isRemoved;
     }
 
     private static bool IsGone(CommandResult result) => result.Errors.Contains("was removed", StringComparison.Ordinal);

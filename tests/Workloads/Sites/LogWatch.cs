@@ -18,8 +18,9 @@ internal static partial class LogWatch
         "has its max_connections", "handshake error", "handshake timeout", "MQTT connection ends", "Failed to reload server configuration",
 
         // Another server is away, has an old password, or is back while its former connection is still open.
-        "Error trying to connect", "Error connecting to gateway", "cannot be dialed", "Route Error", "Gateway Error", "connection refused: ", " - lid:",
-        "Remote server has a duplicate name",
+        "Error trying to connect", "Error connecting to gateway", "cannot be dialed", "Route Error", "Gateway Error", "connection refused: ",
+        "Remote server has a duplicate name", "Leafnode Error Stale Connection", "Leafnode Error Duplicate Remote LeafNode Connection",
+        "Leafnode Error Authorization Violation",
 
         // A call to another server has failed.
         "Session lookup of client", "Streaming request on", "Publish lost while", "failed without an answer", "Delivery to consumer",

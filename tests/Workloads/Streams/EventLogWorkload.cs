@@ -22,6 +22,8 @@ public class EventLogWorkload(World world) : Workload(world)
 
     protected virtual IReadOnlyList<Site> Sites => World.Sites;
 
+    protected virtual int Replicas => Site.Replicas;
+
     protected Site Site { get; private set; } = null!;
 
     protected Account Account { get; private set; } = null!;
@@ -39,7 +41,7 @@ public class EventLogWorkload(World world) : Workload(world)
         {
             ["name"] = Stream,
             ["subjects"] = new JsonArray($"{Topic}.>"),
-            ["num_replicas"] = Site.Replicas,
+            ["num_replicas"] = Replicas,
             ["placement"] = Site.Placement,
             ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
         });

@@ -44,13 +44,16 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
     /// <summary>Whether a signal, a reload or its removal from the cluster has given it a reason to stop.</summary>
     private bool _mayStop;
 
+    /// <summary>Whether it has stopped, and is closing its store.</summary>
+    private bool _isClosing;
+
     public SimulatedServer(SimulatedMachine machine)
     {
         (_machine, _random) = (machine, new Random(machine.Random.Next()));
         var stallShare = _random.Pick(0, 0.001, 0.02);
         Process = new VirtualProcess(machine.Stage.Loop, machine.Name)
         {
-            Faulted = crash => Die($"Unhandled exception. {crash}"),
+            Faulted = OnFaulted,
             DrawQueueTime = () => _random.Exponential(TimeSpan.FromMicroseconds(_random.Chance(stallShare) ? 2000 : 10)),
         };
         _time = new VirtualTime(machine.Clock, Process);
@@ -209,6 +212,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
             await told.Task;
             using var limit = new CancellationTokenSource(CommonServices.ShutdownTimeout, _time);
             await server.StopAsync(limit.Token);
+            _isClosing = true;
             await server.DisposeAsync();
         }
         catch (Exception failure) when (!stopping.IsCancellationRequested)
@@ -259,6 +263,19 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         else
         {
             Die($"It stops without a reason.\n{_lastLine}");
+        }
+    }
+
+    private void OnFaulted(Exception crash)
+    {
+        // A real store waits for its journal's thread before it closes the disk. Here the journal may still be in a sync, and then finds the disk closed.
+        if (_isClosing && crash is PowerCutException)
+        {
+            EndAfterStop();
+        }
+        else
+        {
+            Die($"Unhandled exception. {crash}");
         }
     }
 
