@@ -11,6 +11,9 @@ public interface IClusterAdministration
     /// <summary>Names the servers that are down, as far as this server knows without asking; null if none is down.</summary>
     string? Absent => null;
 
+    /// <summary>Whether the cluster has other servers than this one.</summary>
+    bool HasPeers => false;
+
     /// <summary>Describes the state of the cluster. Silos have two seconds to answer.</summary>
     /// <param name="withDisks">Whether each silo is to measure its files, which reads the length of each.</param>
     Task<ClusterSummary> DescribeAsync(bool withDisks);

@@ -87,7 +87,7 @@ public sealed class JetStreamGateway : IDisposable
         OtherHomes = new OtherHomes(SuperCluster, accounts, account => new MovingStreams(Find(account).Streams, grains, time), grains);
         RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time) { SuperCluster = SuperCluster };
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
-        _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
+        _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas, time);
         mesh?.Receiver = SuperCluster is null ? null : new HomeService(SuperCluster, _catalog, accounts, Find, replicas, logger);
 
         StreamPublisher Listen(StreamSettings stream)

@@ -82,7 +82,7 @@ public interface IStreamGrain : IGrainWithStringKey
     /// Makes a consumer forget its deliveries and go on at a sequence or, with 0, after its ack floor. The answer has its figures before the next delivery.
     /// </summary>
     [Alias("ResetConsumer")]
-    Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null);
+    Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null, ulong group = 0);
 
     /// <summary>
     /// Delivers one of a consumer's dead letters to it again, and to no other: the original if the stream still has it, else a copy. If the letter

@@ -74,11 +74,11 @@ public interface IStreamsGrain : IGrainWithIntegerKey
 
     /// <summary>Takes back the moves of a stream whose new replicas have no vote yet. The answer has the stream's tags if its servers lack them now.</summary>
     [Alias("CancelMove")]
-    Task<StreamChange> CancelMoveAsync(string name);
+    Task<StreamChange> CancelMoveAsync(string name, TimeSpan? timeLeft = null);
 
     /// <summary>Begins to move everything away from a server, which then leaves the cluster. Returns null, or the reason why it cannot.</summary>
     [Alias("RemoveServer")]
-    Task<string?> RemoveServerAsync(string server);
+    Task<string?> RemoveServerAsync(string server, TimeSpan? timeLeft = null);
 }
 
 /// <summary>Result of a change of a stream.</summary>

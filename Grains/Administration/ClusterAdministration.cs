@@ -19,6 +19,8 @@ public sealed partial class ClusterAdministration(
 {
     public string? Absent => host.IsFormed && host.AbsentPeers.Count > 0 ? host.DescribeAbsent() : null;
 
+    public bool HasPeers => host.Services.Peers.Current.Silos.Count > 1;
+
     public async Task<ClusterSummary> DescribeAsync(bool withDisks) => host.IsFormed
         ? (await LookAsync(withDisks)).Summary
         : new ClusterSummary { NodeId = silos.Own };

@@ -206,8 +206,9 @@ public sealed partial class StreamsGrain(
         });
     }
 
-    public async Task<StreamChange> CancelMoveAsync(string name)
+    public async Task<StreamChange> CancelMoveAsync(string name, TimeSpan? timeLeft = null)
     {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
         var change = await MoveAsync(name, FormatLevels.Zones, async placement =>
         {
             var replicas = (await cluster.DescribeAsync(withDisks: false)).Groups
@@ -222,8 +223,12 @@ public sealed partial class StreamsGrain(
         };
     }
 
-    public async Task<string?> RemoveServerAsync(string server) =>
-        await cluster.RemoveAsync(server, dryRun: false) is { Outcome: not (AdminOutcome.Done or AdminOutcome.Unchanged) } refused ? refused.Message : null;
+    public async Task<string?> RemoveServerAsync(string server, TimeSpan? timeLeft = null)
+    {
+        using var deadline = RequestDeadline.Continue(timeLeft, time);
+        var result = await cluster.RemoveAsync(server, dryRun: false);
+        return result.Outcome is AdminOutcome.Done or AdminOutcome.Unchanged ? null : result.Message;
+    }
 
     /// <summary>The refusal of a stream for whose replicas too few silos have its tags; null if there are enough.</summary>
     private async Task<StreamChange?> CheckTagsAsync(StreamSettings stream)

@@ -167,8 +167,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (bool?)isDeleted;
     });
 
-    public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null) => ChangeStreamAsync(
-        timeLeft, group: 0, async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
+    public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence, TimeSpan? timeLeft = null, ulong group = 0) => ChangeStreamAsync(
+        timeLeft, group, async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
 
     public Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped, bool deletesLetter = false) =>
         AskStreamAsync(async channel =>

@@ -43,6 +43,7 @@ public sealed class LateChangeTests
         Assert.Equal(StreamOutcome.Unavailable, (await streams.CreateAsync(new StreamSettings { Name = "T", Subjects = ["t"], Replicas = 1 }, None)).Outcome);
 
         Assert.Null(await streams.FindAsync("T"));
+        Assert.Null(await stream.ResetConsumerAsync("C", 0, Enough, group: ulong.MaxValue));
         Assert.Equal(["s"], (await streams.FindAsync("S"))?.Subjects ?? []);
         Assert.Equal("C", Assert.Single((await stream.InspectConsumersAsync(name: null))!).Settings.Name);
         Assert.Equal(1ul, await stream.PurgeAsync(new StreamPurge(), timeLeft: Enough));
@@ -60,6 +61,7 @@ public sealed class LateChangeTests
 
         Assert.Equal(StreamOutcome.NoServers, (await streams.MoveReplicaAsync("S", name, Enough)).Outcome);
         Assert.Equal(StreamOutcome.Unavailable, (await streams.MoveReplicaAsync("S", name, None)).Outcome);
+        Assert.Contains("as long as it may", (await streams.CancelMoveAsync("S", None)).Reason, StringComparison.Ordinal);
     }
 
     /// <summary>The time is over at once, or while the subscription joins its channels: no server joins a hundred in a millisecond.</summary>

@@ -7,6 +7,8 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.Api;
 
@@ -15,7 +17,8 @@ namespace Bayou.Gateway.JetStream.Api;
 /// <param name="find">Finds JetStream in another account.</param>
 /// <param name="grains">Reaches the cluster.</param>
 /// <param name="replicas">The replicas of this server; null on a gateway.</param>
-internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStreamApi> find, IGrainFactory grains, IServerReplicas? replicas)
+/// <param name="time">The server's clock.</param>
+internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStreamApi> find, IGrainFactory grains, IServerReplicas? replicas, TimeProvider time)
     : IInternalSubscriber
 {
     private const string Verb = "JS_SYSTEM";
@@ -54,7 +57,16 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
         // Nothing to flush: each request is started on arrival.
     }
 
-    private (ApiOperation Operation, Func<Task<object>> Handle)? Parse(string subject, byte[] body, int hops)
+    private (ApiOperation Operation, Func<Task<object>> Handle)? Parse(string subject, byte[] body, int hops) =>
+        FindHandler(subject, body, hops) is var (operation, handle) ? (operation, () => HandleInTimeAsync(operation, handle, hops)) : null;
+
+    private async Task<object> HandleInTimeAsync(ApiOperation operation, Func<Task<object>> handle, int hops)
+    {
+        using var deadline = system.BeginDeadline(operation, timeLeft: hops > 0 ? JetStreamApi.ForwardTimeout : null);
+        return await handle();
+    }
+
+    private (ApiOperation Operation, Func<Task<object>> Handle)? FindHandler(string subject, byte[] body, int hops)
     {
         return subject[ApiSubject.Prefix.Length..].Split('.') switch
         {
@@ -147,13 +159,14 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     /// <summary>Asks the metadata, since an account that does not exist must not be made for the question.</summary>
     private async Task<StreamSettings?> FindAsync(string account, string name) =>
-        ChannelKey.IsName(name) && await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is { } stream && stream.Allows(StreamUse.Find)
-            ? AccountStreams.Shown(stream)
-            : null;
+        await AskMetadataAsync(account, name) is { } stream && stream.Allows(StreamUse.Find) ? AccountStreams.Shown(stream) : null;
+
+    private async Task<StreamSettings?> AskMetadataAsync(string account, string name) =>
+        ChannelKey.IsName(name) ? await LeaderCalls.RetryAsync(time, () => Cluster.FindAsync(ChannelKey.PrefixOf(account) + name)) : null;
 
     private async Task<object> MoveReplicaAsync(string account, string name, PeerRequest request)
     {
-        if (!ChannelKey.IsName(name) || await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is not { } stream)
+        if (await AskMetadataAsync(account, name) is not { } stream)
         {
             return ApiErrors.StreamNotFound;
         }
@@ -165,8 +178,9 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
     }
 
     /// <summary>As in nats-server, a placement that has caused the move goes with it.</summary>
-    private async Task<object> CancelReplicaMoveAsync(string account, string name) =>
-        !ChannelKey.IsName(name) ? ApiErrors.StreamNotFound : await Cluster.CancelMoveAsync(ChannelKey.PrefixOf(account) + name) switch
+    private async Task<object> CancelReplicaMoveAsync(string account, string name) => !ChannelKey.IsName(name)
+        ? ApiErrors.StreamNotFound
+        : await LeaderCalls.AtMostOnceAsync(time, () => Cluster.CancelMoveAsync(ChannelKey.PrefixOf(account) + name, RequestDeadline.Left)) switch
         {
             { Outcome: StreamOutcome.Done, Stream: { } stream, UnmetTags: null } => await find(account).Streams.DescribeAsync(AccountStreams.Shown(stream)),
             { Outcome: StreamOutcome.Done, Stream: { } stream } => await find(account).Streams.ForgetPlacementAsync(AccountStreams.Shown(stream)),
@@ -175,7 +189,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     private async Task<object> RemoveAsync(string server)
     {
-        if (await Cluster.RemoveServerAsync(server) is { } reason)
+        if (await LeaderCalls.AtMostOnceAsync(time, () => Cluster.RemoveServerAsync(server, RequestDeadline.Left)) is { } reason)
         {
             return ApiErrors.RaftGeneral with { Description = reason };
         }
@@ -204,7 +218,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     private Task<object> WithServerAsync(byte[] body, Func<string, Task<object>> handle) => InClusterAsync(body, async request =>
         request.Named is null ? ApiErrors.BadRequest
-        : request.FindAmong(await Cluster.ListServersAsync()) is { } server ? await handle(server)
+        : request.FindAmong(await LeaderCalls.RetryAsync(time, () => Cluster.ListServersAsync())) is { } server ? await handle(server)
         : ApiErrors.ClusterServerNotMember);
 
     private async Task<object> InClusterAsync(byte[] body, Func<PeerRequest, Task<object>> handle) =>

@@ -196,8 +196,19 @@ internal sealed partial class JetStreamApi
     {
         // Pages are refreshed every few seconds, and may be open to all. Their reads must not fill the account's audit trail.
         var isRead = subject.Split('.') is [_, "INFO" or "NAMES", ..];
-        return (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead }, replyTo: ""))!.Value.Body;
+        var call = new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead, TimeLeft = RequestDeadline.Left };
+        return (await HandleAsync(call, replyTo: ""))!.Value.Body;
     }
+
+    /// <summary>
+    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots, restores and the requests that go through all streams take
+    /// as long as those need, and pulls and direct gets are too frequent for a timer each.
+    /// </summary>
+    public RequestDeadline? BeginDeadline(ApiOperation operation, TimeSpan? timeLeft) => Streams.Account.ServerCount > 1
+        && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.AccountPurge or ApiOperation.MetaServerEvacuate
+            or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
+        ? RequestDeadline.Begin(TimerRange.Fit(timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout), _time)
+        : null;
 
     /// <summary>
     /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which
@@ -298,15 +309,6 @@ internal sealed partial class JetStreamApi
             return Fail(call, request.Operation, exception);
         }
     }
-
-    /// <summary>
-    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots and restores take as long as their streams need, and pulls
-    /// and direct gets are too frequent for a timer each.
-    /// </summary>
-    private RequestDeadline? BeginDeadline(ApiOperation operation, TimeSpan? timeLeft) => Streams.Account.ServerCount > 1
-        && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
-        ? RequestDeadline.Begin(TimerRange.Fit(timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout), _time)
-        : null;
 
     private async Task SendSnapshotAsync(string stream, ApiCall call, string replyTo)
     {

@@ -25,6 +25,7 @@ internal sealed class ConsumerRequests(
     private static readonly TimeSpan ConfigLife = TimeSpan.FromSeconds(2);
 
     private readonly RecentlyUsed<(string Stream, string Consumer), (ConsumerConfig Config, string Channel, long Read)> _configs = new(time);
+    private readonly ConsumerChanges _changes = new(grains, streams.Account.KeyOf, time);
 
     public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights)
     {
@@ -102,8 +103,7 @@ internal sealed class ConsumerRequests(
         }
 
         var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with { IsVolatile = consumer.IsVolatile };
-        var change = await LeaderCalls.RetryAsync(
-            time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Update, timeLeft: RequestDeadline.Left));
+        var change = await _changes.PutAsync(stream, settings, ConsumerIntent.Update);
         var remaining = PauseLeftOf(settings);
         return change?.Outcome == ConsumerOutcome.Done
             ? new PauseResult(remaining > TimeSpan.Zero, config.PauseUntil ?? default, remaining)
@@ -212,8 +212,7 @@ internal sealed class ConsumerRequests(
         };
         var answer = await PutAsync(request with { Config = config }, stream, known, rights);
         return answer is ApiError || known.Count == 0 ? answer
-            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(name, 0, RequestDeadline.Left))
-                is { Consumer: { } reset } ? Describe(reset)
+            : await _changes.RewindAsync(stream, name) is { Consumer: { } reset } ? Describe(reset)
             : ApiErrors.ConsumerNotFound;
     }
 
@@ -256,8 +255,7 @@ internal sealed class ConsumerRequests(
         var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
         var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
-        var change = await LeaderCalls.RetryAsync(
-            time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent, timeLeft: RequestDeadline.Left));
+        var change = await _changes.PutAsync(stream, settings, intent);
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
         {
             // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.

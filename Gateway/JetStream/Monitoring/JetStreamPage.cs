@@ -10,6 +10,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 
@@ -57,6 +58,7 @@ internal sealed class JetStreamPage(
 
     public async Task<byte[]?> BuildAsync(IQueryCollection query)
     {
+        using var deadline = BeginDeadline();
         var (options, isForLeader) = (JszOptions.Of(query), query.GetBool("leader-only"));
         var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is > 0 and var given ? given : DefaultLimit);
         var hasAccounts = query.GetBool("accounts") || options.HasStreams;
@@ -88,8 +90,12 @@ internal sealed class JetStreamPage(
         });
     }
 
-    public async Task<byte[]> BuildAsync(Account account, IQueryCollection query) => ApiJson.Write(await DescribeAsync(
-        account.Name, [.. (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name)], JszOptions.Of(query)));
+    public async Task<byte[]> BuildAsync(Account account, IQueryCollection query)
+    {
+        using var deadline = BeginDeadline();
+        var here = (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name);
+        return ApiJson.Write(await DescribeAsync(account.Name, [.. here], JszOptions.Of(query)));
+    }
 
     public async Task<string> BuildMetricsAsync()
     {
@@ -124,6 +130,9 @@ internal sealed class JetStreamPage(
 
     private static long ReservedBy(IEnumerable<StreamReplica> here, bool isInMemory) => StorageRules.Sum(
         here.Where(replica => replica.Stream.IsCapturing && replica.Stream.IsInMemory() == isInMemory).Select(static replica => replica.Stream.MaxBytes));
+
+    /// <summary>A stream whose leader has not answered by the deadline is shown as this server's replica has it.</summary>
+    private RequestDeadline? BeginDeadline() => catalog.ServerCount > 1 ? RequestDeadline.Begin(TimerRange.Fit(streaming.RequestTimeout), time) : null;
 
     private JetStreamReport Report(JetStreamTotals totals) => new(totals) { ServerId = identity.Id, Now = time.GetUtcNow(), Config = Config, Limits = Limits };
 

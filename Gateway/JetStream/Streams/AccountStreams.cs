@@ -248,21 +248,21 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         : null;
 
     /// <inheritdoc cref="IStreamsGrain.StepDownAsync"/>
-    public Task<string?> StepDownAsync(string? channel, Placement placement) =>
-        placement is { Preferred: null, Tags: { } tags } ? Streams.StepDownToAsync(channel, [.. tags]) : Streams.StepDownAsync(channel, placement.Preferred);
+    public Task<string?> StepDownAsync(string? channel, Placement placement) => LeaderCalls.AtMostOnceAsync(time, () =>
+        placement is { Preferred: null, Tags: { } tags } ? Streams.StepDownToAsync(channel, [.. tags]) : Streams.StepDownAsync(channel, placement.Preferred));
 
     /// <summary>Begins to move the replica that the request's server has of a stream to another server; returns the error if it cannot.</summary>
     public async Task<ApiError?> MoveAsync(string name, PeerRequest request)
     {
-        var server = request.FindAmong(await Streams.ListServersAsync());
+        var server = request.FindAmong(await LeaderCalls.RetryAsync(time, () => Streams.ListServersAsync()));
         if (server is null && request.Named is not null)
         {
             return ApiErrors.ClusterPeerNotMember;
         }
 
-        var change = request.Tags is { } tags
-            ? await Streams.MoveReplicaToAsync(KeyOf(name), server, [.. tags], RequestDeadline.Left)
-            : await Streams.MoveReplicaAsync(KeyOf(name), server!, RequestDeadline.Left);
+        var change = await LeaderCalls.AtMostOnceAsync(time, () => request.Tags is { } tags
+            ? Streams.MoveReplicaToAsync(KeyOf(name), server, [.. tags], RequestDeadline.Left)
+            : Streams.MoveReplicaAsync(KeyOf(name), server!, RequestDeadline.Left));
         return change switch
         {
             { Outcome: StreamOutcome.Done } => null,

@@ -3,6 +3,8 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -18,7 +20,8 @@ internal sealed record AdmittedRequest(Operation Operation, object Request, Func
 
 /// <summary>Runs the operations for both ports, logs changes, and turns results and failures into answers.</summary>
 internal sealed partial class AdministrationResponder(
-    IServiceProvider services, IClusterAdministration cluster, ServerIdentity identity, TimeProvider time, ILogger<AdministrationResponder> logger)
+    IServiceProvider services, IClusterAdministration cluster, ServerIdentity identity, StreamingOptions options, TimeProvider time,
+    ILogger<AdministrationResponder> logger)
 {
     private readonly Dictionary<Type, object> _owners = Operations.All.Select(static operation => operation.Handler.Owner).Distinct()
         .ToDictionary(static type => type, type => ActivatorUtilities.CreateInstance(services, type));
@@ -41,10 +44,15 @@ internal sealed partial class AdministrationResponder(
         _ => StatusCodes.Status503ServiceUnavailable,
     };
 
-    private Task<object> RunAsync(AdmittedRequest admitted)
+    private async Task<object> RunAsync(AdmittedRequest admitted)
     {
         var handler = admitted.Operation.Handler;
-        return handler.RunAsync(_owners[handler.Owner], admitted.Request);
+
+        // A server alone waits only for its store.
+        using var deadline = cluster.HasPeers && !Operations.IsLong(admitted.Operation)
+            ? RequestDeadline.Begin(TimerRange.Fit(options.RequestTimeout), time)
+            : null;
+        return await handler.RunAsync(_owners[handler.Owner], admitted.Request);
     }
 
     private async Task<Answer> ReadAsync(AdmittedRequest admitted)

@@ -248,6 +248,14 @@ public static class Operations
     /// <summary>Finds an operation by its <see cref="Operation.Subject"/>.</summary>
     internal static Operation? Find(string subject) => BySubject.TryGetValue(subject, out var operation) ? operation : null;
 
+    /// <summary>
+    /// Whether an operation has no deadline. These go through many messages, one step after the other, except for the deletion of a channel: that may wait
+    /// for a leader in vain, and then does without one.
+    /// </summary>
+    internal static bool IsLong(Operation operation) => operation.Kind == OperationKind.File
+        || operation == Restore || operation == CountKeys || operation == FinishMirror || operation == ResendMessages
+        || operation == ResendDeadLetters || operation == DropDeadLetters || operation == PurgeChannel || operation == DeleteChannel;
+
     /// <summary>Unrestricted users, and those whose permissions allow these requests to JetStream.</summary>
     private static UserRight UsersAllowed(params string[] requests) => new(requests);
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Records.Retries;
 
 namespace Bayou.Unit.Gateway.Administration;
 
@@ -12,7 +13,16 @@ internal sealed class FakeAdministration : IClusterAdministration
 
     public List<string> Asked { get; } = [];
 
-    public Task<ClusterSummary> DescribeAsync(bool withDisks) => Task.FromResult(Cluster);
+    public bool HasPeers { get; init; }
+
+    /// <summary>The time that the last request had left; null if it had no deadline.</summary>
+    public TimeSpan? TimeLeft { get; private set; }
+
+    public Task<ClusterSummary> DescribeAsync(bool withDisks)
+    {
+        TimeLeft = RequestDeadline.Left;
+        return Task.FromResult(Cluster);
+    }
 
     public Task<AdminResult> TransferAsync(string group, string? to, bool dryRun) => Note($"transfer {group} {to}", dryRun);
 
@@ -26,6 +36,7 @@ internal sealed class FakeAdministration : IClusterAdministration
 
     private Task<AdminResult> Note(string action, bool dryRun)
     {
+        TimeLeft = RequestDeadline.Left;
         Asked.Add(dryRun ? action + " (dry run)" : action);
         return Task.FromResult(Result);
     }

@@ -6,6 +6,8 @@ using System.Text.RegularExpressions;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
+using Bayou.Unit.Grains.Streams;
 using Bayou.Unit.Tidy;
 using Xunit;
 
@@ -125,6 +127,31 @@ public sealed partial class OperationsTests
         var (status, _) = await new AdministrationPort { JetStream = jetStream }.SendAsync("POST", operation.Path, body: body.ToJsonString());
         Assert.Equal(200, status);
         Assert.Equal(NeededFor(operation), ((RecordingJetStream)jetStream).Subjects);
+    }
+
+    [Theory]
+    [InlineData("GET", "/bayou/groups", true)]
+    [InlineData("POST", "/bayou/cluster/drain", true)]
+    [InlineData("POST", "/bayou/cluster/drain", false)]
+    public async Task Operation_HasADeadline_InAClusterOnly(string method, string path, bool hasPeers)
+    {
+        var port = new AdministrationPort { Cluster = new() { HasPeers = hasPeers } };
+        Assert.Equal(200, (await port.SendAsync(method, path, body: """{"node_id": "a"}""")).Status);
+        Assert.Equal(hasPeers, port.Cluster.TimeLeft <= new StreamingOptions().RequestTimeout);
+    }
+
+    [Fact]
+    public async Task LongOperation_HasNoDeadline()
+    {
+        var times = new List<TimeSpan?>();
+        var jetStream = RepeatedDeletionTests.Fake.Of<IStreamAdministration>((_, _) =>
+        {
+            times.Add(RequestDeadline.Left);
+            return Task.FromResult("""{"error": {"code": 404, "description": "stream not found"}}"""u8.ToArray());
+        });
+        var port = new AdministrationPort { Cluster = new() { HasPeers = true }, JetStream = jetStream };
+        await port.SendAsync("POST", Operations.ResendDeadLetters.Path, body: """{"stream": "S", "consumer": "C", "all": true}""");
+        Assert.Null(Assert.Single(times));
     }
 
     [Fact]

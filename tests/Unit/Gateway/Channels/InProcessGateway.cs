@@ -37,7 +37,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
     private readonly ServiceProvider _services;
 
     /// <param name="cluster">Answers the API's calls in place of <see cref="Streams"/>.</param>
-    public InProcessGateway(IGrainFactory? cluster = null)
+    /// <param name="requestTimeout">Null for the default.</param>
+    public InProcessGateway(IGrainFactory? cluster = null, TimeSpan? requestTimeout = null)
     {
         var services = new ServiceCollection();
         services.AddLogging();
@@ -69,7 +70,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
             new StoredMessages(RecordEncryption.None), new ApiCounts(), _services.GetRequiredService<CurrentSettings>(), TimeProvider.System,
             NullLogger.Instance)
         {
-            RequestTimeout = new StreamingOptions().RequestTimeout,
+            RequestTimeout = requestTimeout ?? new StreamingOptions().RequestTimeout,
         };
         Api.Offer(service, InterestScope.OwnClients);
 
@@ -98,6 +99,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
     public PublishBacklog Backlog { get; }
 
     public ConnectionRegistry Registry => _services.GetRequiredService<ConnectionRegistry>();
+
+    public Account Account => _services.GetRequiredService<AccountTable>().Global;
 
     public SubjectRouter Router => _services.GetRequiredService<SubjectRouter>();
 
