@@ -298,6 +298,9 @@ internal sealed partial class JetStreamApi
                     return Conclude(call, await _restores.HandleAsync(request.Stream, call));
                 case ApiOperation.DirectGet:
                     return await _gets.HandleAsync(request, body, replyTo);
+                case ApiOperation.ConsumerInfo:
+                    await _pulls.WaitForEarlierAsync($"{PullPrefix}{request.Stream}.{request.Consumer}");
+                    return Conclude(call, await Consumers.HandleAsync(request, body, call.Rights));
                 case var _ when call.Subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
                     return Conclude(call, await Consumers.HandleAsync(request, body, call.Rights));
                 default:

@@ -15,6 +15,9 @@ internal sealed class PullQueues(TimeProvider time)
     /// </summary>
     private static readonly TimeSpan SharesFailureAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>The longest time for which a request for a consumer's figures waits for earlier pulls.</summary>
+    private static readonly TimeSpan InfoPatience = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<(StreamingConnection Client, string Subject), Task<ApiReply?>> _newest = [];
 
@@ -60,6 +63,18 @@ internal sealed class PullQueues(TimeProvider time)
 
             ended.SetResult(reply);
         }
+    }
+
+    /// <summary>Waits until the consumer has taken the pulls that have come on this subject so far, so that its figures count them.</summary>
+    public async Task WaitForEarlierAsync(string subject)
+    {
+        Task earlier;
+        lock (_gate)
+        {
+            earlier = Task.WhenAll(_newest.Where(queue => queue.Key.Subject == subject).Select(static queue => queue.Value));
+        }
+
+        await earlier.WaitAsync(InfoPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Whether a pull has reached no consumer. One that is refused for what it asks gets another status.</summary>

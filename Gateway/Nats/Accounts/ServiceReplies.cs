@@ -134,18 +134,26 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
 
     public bool IsAbandoned(ReadOnlySpan<byte> subject)
     {
-        Awaited request;
-        lock (_gate)
+        // A request may have passed several imports. Each reply subject is older than the one that stands for it, so the way back has an end.
+        var replies = this;
+        do
         {
-            if (Find(subject) is not { } found || HasExpired(found.Value))
+            if (replies.FindAwaited(subject) is not { } request)
             {
                 return true;
             }
 
-            request = found.Value;
-        }
+            if (request.IsBatch || request.Requester.Router.HasUplink)
+            {
+                return false;
+            }
 
-        return !request.IsBatch && request.Requester.Router is { HasUplink: false } theirs && !theirs.Tree.Match(request.ReplyTo).IsAwaited;
+            replies = request.Requester;
+            subject = request.ReplyTo;
+        }
+        while (subject.StartsWith(replies._prefix));
+
+        return !replies.Router.Tree.Match(subject).IsAwaited;
     }
 
     public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
@@ -194,6 +202,14 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
 
         request.Measurement?.Complete(message.Publisher);
         return outcome;
+    }
+
+    private Awaited? FindAwaited(ReadOnlySpan<byte> subject)
+    {
+        lock (_gate)
+        {
+            return Find(subject) is { } found && !HasExpired(found.Value) ? found.Value : null;
+        }
     }
 
     private LinkedListNode<Awaited>? Find(ReadOnlySpan<byte> subject) =>

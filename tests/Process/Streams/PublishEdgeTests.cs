@@ -38,11 +38,13 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
         Assert.Equal("news.*", (await news.NextAsync()).Subject);
     }
 
-    [Fact]
-    public async Task PullThroughAnImport_WaitsOnlyWhileItsClientListens()
+    [Theory]
+    [InlineData("guest")]
+    [InlineData("stranger")]
+    public async Task PullThroughImports_WaitsOnlyWhileItsClientListens(string user)
     {
         await using var owner = await CreateAsync("");
-        await using var guest = await ConnectAsync("guest");
+        await using var guest = await ConnectAsync(user);
         await owner.PutConsumerAsync(_stream);
         var jobs = guest.Connection.Subscribe($"jobs.{_stream}");
         guest.Send($"next.{_stream}", """{"batch":2}""", replyTo: $"jobs.{_stream}");
@@ -55,6 +57,21 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
         Assert.Equal(0, await CountWaitingAsync());
 
         async Task<int> CountWaitingAsync() => (await owner.Connection.AskJetStreamAsync($"CONSUMER.INFO.{_stream}.c")).GetProperty("num_waiting").GetInt32();
+    }
+
+    [Fact]
+    public async Task Info_CountsThePullsThatCameJustBeforeIt()
+    {
+        await using var client = await CreateAsync("");
+        await client.PutConsumerAsync(_stream);
+        await client.PublishAsync($"{_stream}.a", "job");
+        await client.PullAsync(_stream);
+        var inbox = client.Connection.Subscribe(UniqueName.Inbox());
+        var pulls = string.Concat(Enumerable.Repeat($"PUB $JS.API.CONSUMER.MSG.NEXT.{_stream}.c {inbox.Subject} 1\r\n1\r\n", 10));
+
+        client.Connection.Send(Encoding.ASCII.GetBytes($"{pulls}PUB $JS.API.CONSUMER.INFO.{_stream}.c {inbox.Subject} 0\r\n\r\n"));
+
+        Assert.Equal(10, JsonElement.Parse((await inbox.NextAsync()).Payload).GetProperty("num_waiting").GetInt32());
     }
 
     [Fact]
@@ -223,6 +240,11 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
                   { service: { account: OWNER, subject: "$JS.API.CONSUMER.MSG.NEXT.*.c" }, to: "next.*" }
                   { stream: { account: OWNER, subject: today }, to: "news.*" }
                 ]
+                exports: [ { service: "next.*", response_type: stream } ]
+              }
+              STRANGER {
+                users: [ { user: stranger, password: stranger } ]
+                imports: [ { service: { account: GUEST, subject: "next.*" } } ]
               }
             }
             """;
