@@ -120,7 +120,9 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
 
     private static ReaderCount CountReader(ChannelReplica channel, ChannelStateMachine machine, SubscriptionState reader, long now)
     {
+        // Without letters, a message that was given up waits for nothing. It is pending in the log only so that retention keeps it.
         var givenUp = CountGivenUp(reader);
+        var owed = reader.Consumer is { DeadLetters.Length: > 0 } ? givenUp : 0;
         return new ReaderCount
         {
             Number = reader.Number,
@@ -133,8 +135,8 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             LastSent = reader.LastSent,
             Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence) + CountHeld(reader),
             Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + givenUp),
-            GivenUp = givenUp,
-            Unfinished = reader.Pending.Count,
+            GivenUp = owed,
+            Unfinished = reader.Pending.Count - Math.Min(reader.Pending.Count, givenUp - owed),
             FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
             IsPaused = reader.Consumer?.PausedUntil > now,
         };
@@ -145,7 +147,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         reader.Consumer is { OrderBy.Length: > 0 } ? reader.Pending.Count - Math.Min(reader.Pending.Count, (ulong)reader.Failed.Count) : 0;
 
     /// <summary>Messages that are pending in the log although no ack is awaited. <c>CONSUMER.INFO</c> leaves them out too.</summary>
-    private static ulong CountGivenUp(SubscriptionState reader) => reader.Consumer is { OrderBy.Length: > 0 } or { DeadLetters.Length: > 0 }
+    private static ulong CountGivenUp(SubscriptionState reader) => reader is { Consumer: not null, Failed.Count: > 0 }
         ? (ulong)FailedDeliveries.Of(new ChannelPolicy { MaxDeliveries = reader.Consumer.MaxDeliveries, CountsDeliveries = true }, reader.Failed).GivenUp.Count
         : 0;
 

@@ -117,6 +117,24 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
         }
     }
 
+    [Fact]
+    public async Task Message_that_is_given_up_without_a_letter_is_pending_in_the_list_as_little_as_in_the_info()
+    {
+        var running = await server.GetAsync();
+        await using var client = await StreamClient.ConnectAsync(running);
+        await client.CreateAsync(_name);
+        await client.PutConsumerAsync(_name, "\"max_deliver\":1,");
+        await client.PublishAsync($"{_name}.a", "a");
+        await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "-NAK"u8);
+        Assert.Equal(0, (await client.Connection.AskJetStreamAsync($"CONSUMER.INFO.{_name}.c")).GetProperty("num_ack_pending").GetInt32());
+
+        var page = await UntilAsync(
+            () => running.GetPageAsync($"/bayou/consumers?stream={_name}"),
+            static page => page.GetProperty("consumers").EnumerateArray().Any(static row => row.GetProperty("last_sent").GetInt32() == 1));
+        var row = page.GetProperty("consumers")[0];
+        Assert.Equal((0, "current"), (row.GetProperty("pending").GetInt32(), row.GetProperty("state").GetString()));
+    }
+
     private async Task<StreamClient> BeginAsync(string settings = "", string letterSettings = "")
     {
         var client = await StreamClient.ConnectAsync(await server.GetAsync());
