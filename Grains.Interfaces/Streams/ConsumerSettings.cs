@@ -116,6 +116,22 @@ public sealed record ConsumerSettings
 
     /// <summary>Whether a key waits after a dead letter, until that is sent again or dropped.</summary>
     [Id(31)] public bool KeyWaits { get; init; }
+
+    /// <summary>How the consumer came by <see cref="DeadLetters"/>.</summary>
+    [Id(32)] public LetterChoice DeadLettersChoice { get; init; }
+}
+
+/// <summary>The ways in which a consumer gets its stream for dead letters. An update that keeps the stream never goes back to a lower value.</summary>
+public enum LetterChoice
+{
+    /// <summary>The consumer has no such stream, or got it from a server that did not check the right to name it.</summary>
+    Unchecked = 0,
+
+    /// <summary>A client has named it, and had the right to.</summary>
+    Client,
+
+    /// <summary>The operator's policy has named it. The client has not asked for letters, so refused ones must not stop its consumer.</summary>
+    Policy,
 }
 
 /// <summary>Priority policies of a consumer that clients pull from.</summary>
@@ -300,6 +316,9 @@ public sealed record DeadLetterStats([property: Id(0)] int UnstoredCount, [prope
 {
     /// <summary>The sequences of the letters that were sent again, and stay until their messages are finished; null for none.</summary>
     [Id(2)] public ulong[]? ResentLetters { get; init; }
+
+    /// <summary>Given-up messages that got no letter under the present leader, because a policy's stream had refused too many.</summary>
+    [Id(3)] public long SkippedCount { get; init; }
 }
 
 /// <summary>A place in a consumer's deliveries: the number of a delivery, and the sequence of a message.</summary>

@@ -98,9 +98,15 @@ internal sealed partial class ChannelConsumers(
                 ? settings with { OrderBy = ConsumerSettings.NoLongerOrdered }
                 : settings;
 
+            // Clients send back the name that a policy has put into the metadata. A pause and an older gateway do not say how it was chosen either.
+            if (settings.DeadLetters == existing.Settings.DeadLetters && settings.DeadLettersChoice < existing.Settings.DeadLettersChoice)
+            {
+                settings = settings with { DeadLettersChoice = existing.Settings.DeadLettersChoice };
+            }
+
             // A released server has kept the metadata, and made no settings of them.
-            var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config)
-                && (intent == ConsumerIntent.Create || !NeedsRestart(existing.Settings, settings));
+            var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config) && (intent == ConsumerIntent.Create
+                || (!NeedsRestart(existing.Settings, settings) && settings.DeadLettersChoice == existing.Settings.DeadLettersChoice));
             if (!isSame && (intent == ConsumerIntent.Create || await HasOtherListenerAsync(existing, settings.Address)))
             {
                 return new ConsumerChange(ConsumerOutcome.Exists, await existing.InspectAsync());
@@ -119,7 +125,7 @@ internal sealed partial class ChannelConsumers(
                     return new ConsumerChange(ConsumerOutcome.FiltersTaken);
                 }
 
-                existing = await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
+                return await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
             }
 
             return new ConsumerChange(ConsumerOutcome.Done, await existing.InspectAsync());
@@ -525,22 +531,28 @@ internal sealed partial class ChannelConsumers(
 
     /// <summary>Whether a change concerns what a delivery builds from the log when it begins.</summary>
     private static bool NeedsRestart(ConsumerSettings former, ConsumerSettings changed) =>
-        (former.OrderBy, former.MaxHeld, former.DeadLetters, former.KeyWaits) != (changed.OrderBy, changed.MaxHeld, changed.DeadLetters, changed.KeyWaits);
+        (former.OrderBy, former.MaxHeld, former.DeadLetters, former.KeyWaits) != (changed.OrderBy, changed.MaxHeld, changed.DeadLetters, changed.KeyWaits)
+        || (changed.OrderBy.Length > 0 && (former.DeadLettersChoice == LetterChoice.Policy) != (changed.DeadLettersChoice == LetterChoice.Policy));
 
-    /// <summary>Changes a consumer, and returns its delivery from now on.</summary>
-    private async Task<ConsumerDelivery> ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
+    private async Task<ConsumerChange> ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
     {
         var hasOtherFilter = !delivery.Settings.Filters.SequenceEqual(settings.Filters);
 
         // Held jobs of a work queue may go to another consumer now. A delivery that starts from the log checks each of them against its filter.
         var restarts = NeedsRestart(delivery.Settings, settings)
             || (hasOtherFilter && settings.OrderBy.Length > 0 && channel.Stream?.Retention == StreamRetention.WorkQueue);
+        List<ulong> taken = [];
         try
         {
             if (hasOtherFilter)
             {
-                await delivery.HoldAsync();
-                restarts |= delivery.HasLeftJobs;
+                if (await delivery.HoldAsync(settings.Filters) is { } reason)
+                {
+                    return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: reason);
+                }
+
+                taken = await TakePassedJobsAsync(delivery);
+                restarts |= delivery.HadLeftJobs;
             }
 
             if (await NumberOfAsync(settings.Name) is { } number)
@@ -567,9 +579,28 @@ internal sealed partial class ChannelConsumers(
             delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
         }
 
+        delivery.QueueTakenJobs(taken);
         delivery.Resume(settings);
         NoteVolatility(delivery, settings);
-        return delivery;
+        return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
+    }
+
+    /// <summary>Takes no jobs if a server is too old for that. It comes before the change of the filter, which a repeated request would find done.</summary>
+    private async Task<List<ulong>> TakePassedJobsAsync(ConsumerDelivery delivery)
+    {
+        var passed = await delivery.FindPassedJobsAsync();
+        if (passed.Count > 0)
+        {
+            await raiseLevel(FormatLevels.KeysAndLetters);
+        }
+
+        if (services.Level.InForce < FormatLevels.KeysAndLetters)
+        {
+            return [];
+        }
+
+        await delivery.LogTakenJobsAsync(passed);
+        return passed;
     }
 
     private async Task<ConsumerDelivery?> OpenAsync(string name)
@@ -617,6 +648,7 @@ internal sealed partial class ChannelConsumers(
             Letters = letters,
             Jobs = jobs,
             LetterNotDeleted = (exception, letter) => LogLetterNotDeleted(exception, letter.Letter, letter.Stream, settings.Name, channel.Name.Described),
+            LetterSkipped = (consumer, sequence) => LogLetterSkipped(consumer.DeadLetters, consumer.Name, channel.Name.Described, sequence),
             LetterRefused = (consumer, sequence, reason) =>
             {
                 LogLetterRefused(consumer.DeadLetters, sequence, consumer.Name, channel.Name.Described, reason);
@@ -722,6 +754,10 @@ internal sealed partial class ChannelConsumers(
 
     [LoggerMessage(2017, LogLevel.Warning, "Deleting dead letter {Sequence} in stream {Target} failed for consumer {Consumer}, {Channel}; retrying")]
     private partial void LogLetterNotDeleted(Exception exception, ulong sequence, string target, string consumer, string channel);
+
+    [LoggerMessage(2018, LogLevel.Warning,
+        "Stream {Target} has refused too many dead letters of consumer {Consumer}, {Channel}; the oldest get none, from message {Sequence} on")]
+    private partial void LogLetterSkipped(string target, string consumer, string channel, ulong sequence);
 
     [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of {Channel} failed")]
     private partial void LogNotResumed(Exception exception, string channel);

@@ -152,6 +152,10 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         return true;
     }
 
+    /// <summary>Why a consumer's stream takes no letters, which earlier versions did not check when it was named; null if it does, or is missing.</summary>
+    public string? FindWrongKind(ConsumerSettings consumer) =>
+        FindBeside(consumer, consumer.DeadLetters) is { } target ? LetterStreams.FindObstacle(target) : null;
+
     private static string? FindObstacle(StreamSettings? target) =>
         target?.Allows(StreamUse.Store) == false ? $"it is {target.Phase.Describe()}" : LetterStreams.FindObstacle(target);
 

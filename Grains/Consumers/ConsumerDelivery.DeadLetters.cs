@@ -11,6 +11,12 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
+    /// <summary>Most letters of one try. A consumer with a policy can owe many more, and must not send them all every few seconds.</summary>
+    private const int MaxLettersPerTry = 4096;
+
+    /// <summary>Most refused letters that a consumer with a policy remembers where acks remove nothing. The stream keeps their originals anyway.</summary>
+    private const int MaxOwedToPolicy = 10_000;
+
     /// <summary>The reasons that clients gave for terminated messages. They are in no log.</summary>
     private Dictionary<ulong, string>? _reasons;
 
@@ -23,6 +29,10 @@ internal sealed partial class ConsumerDelivery
     private bool _isStoring;
     private string? _refusal;
 
+    /// <summary>The next try begins behind this message, so that refused letters hold up no later ones.</summary>
+    private ulong _triedTo;
+    private long _skippedLetters;
+
     /// <summary>Reaches the consumer's stream for dead letters.</summary>
     public ConsumerDeadLetters? Letters { get; init; }
 
@@ -32,7 +42,13 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Called in the delivery's turns with a message whose dead letter is refused, whenever the reason changes.</summary>
     public Action<ConsumerSettings, ulong, string> LetterRefused { get; init; } = static (_, _, _) => { };
 
+    /// <summary>Called in the delivery's turns with the first message that gets no letter because too many are refused.</summary>
+    public Action<ConsumerSettings, ulong> LetterSkipped { get; init; } = static (_, _) => { };
+
     private bool HasDeadLetters => Settings.DeadLetters.Length > 0;
+
+    /// <summary>Whether a given-up message keeps its key at least until its letter is stored. A policy's letters do that only with <c>wait</c>.</summary>
+    private bool KeysWaitForLetters => HasDeadLetters && (Settings.KeyWaits || Settings.DeadLettersChoice != LetterChoice.Policy);
 
     private IEnumerable<ulong> Unstored => _plan.Failed.GivenUp.Where(sequence => !(Settings.KeyWaits && _plan.Failed.IsParked(sequence)));
 
@@ -95,9 +111,10 @@ internal sealed partial class ConsumerDelivery
 
         await Channel.ProposeAsync(new ChannelCommand { ReviveMessage = new ReviveMessage { Subscription = _number!.Value, Sequence = sequence } });
         RequireRunning();
-        if (_order is null || _plan.Failed.IsGivenUp(sequence))
+        var hasItsKey = KeysWaitForLetters && _plan.Failed.IsGivenUp(sequence);
+        _plan.Failed.Forget(sequence);
+        if (_order is null || hasItsKey)
         {
-            _plan.Failed.Forget(sequence);
             _plan.Queue(sequence, deliveries: 0);
         }
         else
@@ -112,9 +129,9 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Gives a message up that its client has terminated.</summary>
     private void Terminate(in ConsumerAck ack)
     {
-        if (_plan.Terminate(ack.Sequence))
+        if (_plan.Terminate(ack.Sequence) && !TryLeave(ack.Sequence))
         {
-            NoteNewLetter();
+            NoteNewLetter(ack.Sequence);
             if (ack.Reason is { } reason)
             {
                 (_reasons ??= [])[ack.Sequence] = reason;
@@ -125,17 +142,22 @@ internal sealed partial class ConsumerDelivery
     private void OnGivenUp(ulong sequence)
     {
         GivenUp(sequence, _plan.Failed.CountOf(sequence));
-        NoteNewLetter();
-        if (!HasDeadLetters)
+        NoteNewLetter(sequence);
+    }
+
+    private void NoteNewLetter(ulong sequence)
+    {
+        _hasNewLetters = true;
+        if (!KeysWaitForLetters)
         {
             _order?.Finish(sequence);
         }
-    }
 
-    private void NoteNewLetter()
-    {
-        _hasNewLetters = true;
-        _newLetter?.TrySetResult();
+        // With many refused letters, a try for each new one would keep the server busy.
+        if (!_plan.Failed.HoldsBack)
+        {
+            _newLetter?.TrySetResult();
+        }
     }
 
     private void StoreIfDue()
@@ -175,21 +197,26 @@ internal sealed partial class ConsumerDelivery
             OnFailed(exception);
         }
 
-        (_isStoring, _refusal, _reasons) = (false, null, null);
+        (_isStoring, _refusal, _reasons, _triedTo) = (false, null, null, 0);
     }
 
-    /// <summary>One try for all letters; false if some are left.</summary>
+    /// <summary>One try for the next letters; false if a pause is to follow.</summary>
     private async Task<bool> StoreAfterAsync(Task previous)
     {
         await Task.WhenAny(previous);
-        var (plan, due) = (_plan, Unstored.ToList());
+        var (plan, due) = (_plan, Unstored.SkipWhile(sequence => sequence <= _triedTo).Take(MaxLettersPerTry).ToList());
+        var triedTo = due.Count == MaxLettersPerTry ? due[^1] : 0;
         if (IsStopped || !await Progress!.ReportAsync() || IsStopped || !IsSureToLead())
         {
             return false;
         }
 
-        // A parked message is due if keys no longer wait. Its letter is stored.
+        // A letter would take a job from the consumer that has its subject now, or from a worker of the one that had it.
         var failed = plan.Failed;
+        due.RemoveAll(TryLeaveGivenUp);
+        var areSomeInHand = due.RemoveAll(IsWithAnother) > 0;
+
+        // A parked message is due if keys no longer wait. Its letter is stored.
         var parked = due.FindAll(failed.IsParked);
         var outcome = await Letters!.StoreAsync(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
             new DeadLetter(sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence)))]);
@@ -223,10 +250,41 @@ internal sealed partial class ConsumerDelivery
             LetterRefused(Settings, outcome.Refused, refusal);
         }
 
+        var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && TrySkipLetters(due));
+        _triedTo = goesOn ? 0 : triedTo;
         Wake();
-        return outcome.Refused == 0;
+        return goesOn;
     }
 
-    private DeadLetterStats? InspectLetters() =>
-        HasDeadLetters ? new DeadLetterStats(Unstored.Count(), _refusal) { ResentLetters = InspectResent() } : null;
+    /// <summary>Ends messages whose letters were just refused, as if there were no policy, while too many are owed. False if it ends none.</summary>
+    private bool TrySkipLetters(List<ulong> tried)
+    {
+        // A stream that is being restored gets its retention only when it opens.
+        var excess = _plan.Failed.GivenUp.Count - MaxOwedToPolicy;
+        if (excess <= 0 || KeysWaitForLetters || Channel.RemovesAcknowledged || Channel.Stream?.Phase == StreamPhase.Restoring)
+        {
+            return false;
+        }
+
+        var skipped = tried.Where(_plan.Failed.IsGivenUp).Take(excess).ToList();
+        foreach (var sequence in skipped)
+        {
+            _reasons?.Remove(sequence);
+            End(sequence);
+            if (_skippedLetters++ == 0)
+            {
+                LetterSkipped(Settings, sequence);
+            }
+        }
+
+        return skipped.Count > 0;
+    }
+
+    private DeadLetterStats? InspectLetters() => HasDeadLetters
+        ? new DeadLetterStats(Unstored.Count(), _refusal ?? Letters?.FindWrongKind(Settings))
+        {
+            ResentLetters = InspectResent(),
+            SkippedCount = _skippedLetters,
+        }
+        : null;
 }

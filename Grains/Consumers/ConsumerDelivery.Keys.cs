@@ -66,7 +66,7 @@ internal sealed partial class ConsumerDelivery
 
         var delivered = state.InheritInto(_order, state.Failed.Keys);
         var failed = ConsumerPlan.FailedOf(Settings, state);
-        foreach (var sequence in delivered.Select(static one => one.First).Where(sequence => HasDeadLetters || !failed.IsGivenUp(sequence)))
+        foreach (var sequence in delivered.Select(static one => one.First).Where(sequence => KeysWaitForLetters || !failed.IsGivenUp(sequence)))
         {
             Adopt(sequence);
         }

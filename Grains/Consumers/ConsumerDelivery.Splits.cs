@@ -1,18 +1,23 @@
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Keeps a job of a work queue with one consumer at a time when filters change. A consumer delivers no job beside its filter, not even again, and waits for
-/// one that a worker of another consumer still has. A job that is left to others stays pending in the log, since an ack would remove it from the queue.
+/// Keeps a job of a work queue with one consumer at a time when filters change. A consumer neither delivers a job beside its filter nor makes a letter of it,
+/// and waits for one that a worker of another consumer still has. A job that is left to others stays pending in the log, since an ack would remove it.
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
     /// <summary>How often to check whether the worker of another consumer has answered.</summary>
     private static readonly long HandOverPause = TimeSpan.FromMilliseconds(50).Ticks;
+
+    /// <summary>The consumer's filter, from <see cref="HoldAsync"/> on the new one; null for all subjects.</summary>
+    private SubjectFilter? _filter;
 
     /// <summary>Jobs beside the filter whose deliveries have failed; null until there is one.</summary>
     private HashSet<ulong>? _leftJobs;
@@ -20,21 +25,57 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Shared by the consumers of a stream; null for a consumer that stands alone.</summary>
     public JobsInHand? Jobs { get; init; }
 
-    /// <summary>Whether the delivery has to start from the log for these jobs to come again. Read it after <see cref="HoldAsync"/>.</summary>
-    public bool HasLeftJobs => _leftJobs is { Count: > 0 };
+    /// <summary>Whether there were such jobs when <see cref="HoldAsync"/> began. The delivery has to start from the log for them to come again.</summary>
+    public bool HadLeftJobs { get; private set; }
 
     private bool IsOfWorkQueue => Channel.Stream?.Retention == StreamRetention.WorkQueue;
 
+    /// <summary>
+    /// Finds the jobs that other consumers have delivered and not finished, and that this one gets by its new filter but has passed over. Unless it takes them,
+    /// no consumer would deliver them again. Call it after <see cref="HoldAsync"/>.
+    /// </summary>
+    public Task<List<ulong>> FindPassedJobsAsync() => Executor.RunAsync(() =>
+    {
+        RequireRunning();
+        var takesJobs = IsOfWorkQueue && Settings.Acks == ConsumerAcks.Explicit && _number is not null;
+        return Task.FromResult(takesJobs && Jobs is { } jobs ? jobs.ListOfOthers(Settings.Name).FindAll(IsGained) : []);
+
+        bool IsGained(ulong sequence) => sequence <= _plan.LastSent && !_plan.IsUnacknowledged(sequence) && _leftJobs?.Contains(sequence) != true
+            && IsBeside(_matches?.Filter, sequence) && !IsBeside(_filter, sequence);
+    });
+
+    /// <summary>Makes such jobs pending in the log, which needs the format level of dead letters. Any thread.</summary>
+    public async Task LogTakenJobsAsync(List<ulong> sequences)
+    {
+        const int AtOnce = 256;
+        foreach (var some in sequences.Chunk(AtOnce))
+        {
+            await Task.WhenAll(some.Select(sequence =>
+                Channel.ProposeAsync(new ChannelCommand { ReviveMessage = new ReviveMessage { Subscription = _number!.Value, Sequence = sequence } })));
+        }
+    }
+
+    /// <summary>Queues such jobs for their first delivery. An ordered consumer needs none of that: it has started from the log, and found them there.</summary>
+    public void QueueTakenJobs(List<ulong> sequences) => Executor.Post(() =>
+    {
+        if (_order is null)
+        {
+            sequences.ForEach(sequence => _plan.Queue(sequence, deliveries: 0));
+        }
+    });
+
     /// <summary>Whether a job was held or delivered under an earlier filter, and may belong to another consumer by now.</summary>
-    private bool IsLeftToOthers(in Record record) => IsOfWorkQueue && _matches?.Filter.Matches(Channel.Subjects.Of(record)) == false;
+    private bool IsLeftToOthers(in Record record) => IsOfWorkQueue && _filter?.Matches(Channel.Subjects.Of(record)) == false;
 
     /// <summary>Whether a message was delivered under an earlier filter, and the present one leaves it out. Only such old messages are read for that.</summary>
-    private bool IsBesideFilter(ulong sequence)
+    private bool IsBesideFilter(ulong sequence) => sequence <= PassedTo && IsBeside(_filter, sequence);
+
+    /// <summary>Whether the stream has a message, and a filter leaves it out.</summary>
+    private bool IsBeside(SubjectFilter? filter, ulong sequence)
     {
         try
         {
-            return sequence <= PassedTo && !IsStopped && _matches is { } matches && TryRead(_reader, sequence, out var record)
-                && !matches.Filter.Matches(Channel.Subjects.Of(record));
+            return filter is not null && !IsStopped && TryRead(_reader, sequence, out var record) && !filter.Matches(Channel.Subjects.Of(record));
         }
         catch (UnreadableException)
         {
@@ -57,11 +98,18 @@ internal sealed partial class ConsumerDelivery
         return true;
     }
 
+    /// <summary>The same for a job whose letter is owed.</summary>
+    private bool TryLeaveGivenUp(ulong sequence) => _plan.Failed.IsGivenUp(sequence) && !_plan.Failed.IsParked(sequence) && TryLeave(sequence);
+
+    /// <summary>The jobs that a filter leaves out, and whose letters are owed or waited for.</summary>
+    private List<ulong> FindGivenUpJobsBeside(SubjectFilter? filter) =>
+        IsOfWorkQueue && HasDeadLetters ? [.. _plan.Failed.GivenUp.Where(sequence => IsBeside(filter, sequence))] : [];
+
     private void ShareJobsInHand()
     {
         if (IsOfWorkQueue)
         {
-            var delivered = _plan.FindUnacknowledged(sequence => !_plan.Failed.IsGivenUp(sequence));
+            var delivered = _plan.FindUnacknowledged(sequence => !_plan.Failed.IsParked(sequence)).Concat(_leftJobs ?? []);
             Jobs?.Set(Settings.Name, delivered.Select(sequence => (sequence, _plan.FindAckDeadline(sequence) - Now)));
         }
     }
@@ -75,12 +123,11 @@ internal sealed partial class ConsumerDelivery
             isFinished = true;
         }
 
-        // A job that is terminated keeps its deadline, so that it can go to its stream for dead letters first.
         if (isFinished)
         {
             jobs.Finish(Settings.Name, ack.Sequence);
         }
-        else if (ack.Meaning is AckMeaning.Progress or AckMeaning.Again)
+        else if (ack.Meaning != AckMeaning.Done)
         {
             jobs.Renew(Settings.Name, ack.Sequence, _plan.FindAckDeadline(ack.Sequence) - Now);
         }

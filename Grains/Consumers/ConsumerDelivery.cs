@@ -9,6 +9,7 @@ using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Consumers;
 
@@ -89,7 +90,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         Func<string> createPinId, ISerialExecutor executor, TimeProvider time, Action<Exception> onFailed)
         : base(channel, executor, time, onFailed)
     {
-        _matches = start.Matches;
+        (_matches, _filter) = (start.Matches, start.Matches?.Filter);
         Settings = settings;
         NewestUntil = start.Newest?.Until ?? 0;
         PassedTo = start.PassedTo;
@@ -178,14 +179,31 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// Prepares a change of the filter: stops until <see cref="Select"/>, brings the position into the log, and raises <see cref="PassedTo"/> to it. After a
     /// failure the delivery must be stopped.
     /// </summary>
-    public Task HoldAsync() => Executor.RunAsync(async () =>
+    /// <returns>Null, or why the change must be refused. The delivery then goes on as it was.</returns>
+    public Task<string?> HoldAsync(string[] filters) => Executor.RunAsync<string?>(async () =>
     {
         RequireRunning();
-        _isHeld = true;
+        var filter = SubjectFilter.Of(filters);
+        var owed = FindGivenUpJobsBeside(filter);
+        if (owed.Find(sequence => Settings.KeyWaits || _plan.Failed.IsParked(sequence)) is > 0 and var waitedFor)
+        {
+            return $"a key waits for the dead letter of job {waitedFor}, which the new filter leaves out; send it again or drop it first";
+        }
+
+        (_isHeld, _filter, HadLeftJobs) = (true, filter, _leftJobs is { Count: > 0 });
         Pass(_searchedTo);
         PassedTo = Math.Max(PassedTo, _plan.LastSent);
+        if (owed.Count > 0)
+        {
+            // A letter that is on its way ends its job. The other jobs go to the consumer that takes their subjects.
+            await Task.WhenAny(_letterWork);
+            RequireRunning();
+            owed.ForEach(sequence => TryLeaveGivenUp(sequence));
+        }
+
         ShareJobsInHand();
-        return Progress is not { } progress || await progress.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
+        _plan.CatchUp();
+        return Progress is not { } progress || await progress.ReportAsync() ? null : throw ProposalQueue.NotLeader(leader: null);
     });
 
     /// <summary>
@@ -206,7 +224,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         _listening?.Dispose();
         _listening = Listen(matches);
         (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
-        (_plan.Selection, _isHeld) = (_selection, false);
+        (_plan.Selection, _filter, _isHeld) = (_selection, matches?.Filter, false);
     });
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>

@@ -104,9 +104,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Messages that are due for redelivery.</summary>
     public int DueCount => _again.Count;
 
-    /// <summary>Whether the limits allow another new message: that on pending messages, and that on given-up ones that wait as dead letters.</summary>
+    /// <summary>Whether the limits allow another new message: that on pending messages, and that on dead letters that its client asked for.</summary>
     public bool HasRoom => (_settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending)
-        && (_settings.DeadLetters.Length == 0 || !Failed.HoldsBack || Failed.GivenUp.Count < _settings.MaxPending);
+        && (_settings.DeadLetters.Length == 0 || !Failed.HoldsBack || Failed.GivenUp.Count < _settings.MaxPending
+            || _settings.DeadLettersChoice == LetterChoice.Policy);
 
     /// <summary>When <see cref="Expire"/> has something to do next; null for never.</summary>
     public long? NextDeadline => _pending.NextDue is < long.MaxValue and var deadline ? deadline : null;

@@ -5,7 +5,8 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>
 /// The jobs of a work queue that workers had when the filter of their consumer changed. Another consumer may have their subjects by now. It waits for such a
-/// job until the worker has answered or its ack wait is over, and passes over one that was finished. One for each leader of a stream. Any thread.
+/// job until the worker has answered or its ack wait is over, and passes over one that was finished. Jobs that had failed by then are here too, without a wait.
+/// One for each leader of a stream. Any thread.
 /// </summary>
 internal sealed class JobsInHand(TimeProvider time)
 {
@@ -34,9 +35,10 @@ internal sealed class JobsInHand(TimeProvider time)
         var settings = ConsumerCodec.ToSettings(record, consumer.DurableName);
         var delivered = settings.OrderBy.Length > 0 ? consumer.Failed.Keys : ListPending(consumer);
         var (failed, now) = (ConsumerPlan.FailedOf(settings, SubscriptionSnapshot.Of(consumer)), time.GetUtcNow().ToUnixTimeMilliseconds());
-        Set(settings.Name, delivered.Where(sequence => sequence <= record.PassedTo && !failed.IsGivenUp(sequence)).Select(sequence =>
+        Set(settings.Name, delivered.Where(sequence => sequence <= record.PassedTo && !failed.IsParked(sequence)).Select(sequence =>
             (sequence, consumer.Waits?.GetValueOrDefault(sequence) switch
             {
+                _ when failed.IsGivenUp(sequence) => 0,
                 null => settings.AckWait.Ticks,
                 { IsSent: true } backoff => ConsumerPlan.TicksLeft(backoff, now),
                 _ => 0,
@@ -76,6 +78,10 @@ internal sealed class JobsInHand(TimeProvider time)
     public bool IsWithAnother(string consumer, ulong sequence) => FindDeadline(consumer, sequence) > Now;
 
     public bool IsFinishedByAnother(string consumer, ulong sequence) => FindDeadline(consumer, sequence) == Finished;
+
+    /// <summary>The jobs of all consumers but one, in their order. Some may be finished.</summary>
+    public List<ulong> ListOfOthers(string consumer) =>
+        [.. _deadlines.Where(other => other.Key != consumer).SelectMany(static other => other.Value.Keys).Distinct().Order()];
 
     private static IEnumerable<ulong> ListPending(SubscriptionState consumer)
     {

@@ -25,6 +25,7 @@ internal static class SavedProgress
             NewestUntil = record.Consumer.NewestUntil,
             PassedTo = record.Consumer.PassedTo,
             OrderBy = record.Consumer.OrderBy,
+            DeadLettersChoice = record.Consumer.DeadLettersChoice,
         };
         return record.CalculateSize() <= MaxBytes ? record.ToByteArray() : null;
     }
@@ -54,6 +55,11 @@ internal static class SavedProgress
         if (marks.OrderBy.Length > 0 && settings.OrderBy.Length == 0)
         {
             return null;
+        }
+
+        if (settings.DeadLetters.Length > 0 && marks.DeadLettersChoice <= (uint)LetterChoice.Policy)
+        {
+            settings = settings with { DeadLettersChoice = (LetterChoice)marks.DeadLettersChoice };
         }
 
         var lastSent = Math.Min(saved.LastSent, ConsumerPlan.MaxPosition);

@@ -119,6 +119,24 @@ public sealed class ReleasedStoreTests
             .GetProperty("state").GetProperty("subjects").GetProperty("orders.stuck").GetInt32());
     }
 
+    [Fact]
+    public async Task Consumer_of_level_4_says_that_its_stream_for_letters_is_unchecked_until_it_is_updated()
+    {
+        using var directory = new TemporaryDirectory();
+        var folder = await UnpackAsync("level4-stopped", directory);
+        await using var server = await ServerProcess.StartAsync(
+            new ServerLaunch { Directory = directory.Path, Flags = ["-c", Path.Combine(folder, "level4.conf")] });
+        await using var client = await NatsConnection.ConnectAsync(server.Port);
+
+        var info = await client.AskJetStreamAsync("CONSUMER.INFO.ORDERS.shop");
+        Assert.True(info.GetProperty("dead_letters").GetProperty("unchecked").GetBoolean());
+        var page = await server.GetPageAsync("/bayou/consumer?stream=ORDERS&consumer=shop");
+        Assert.Contains("stream DEAD was never checked", page.GetProperty("findings").GetRawText(), StringComparison.Ordinal);
+
+        info = await client.AskJetStreamAsync("CONSUMER.CREATE.ORDERS.shop", $$"""{"stream_name":"ORDERS","config":{{info.GetProperty("config")}} }""");
+        Assert.False(info.GetProperty("dead_letters").TryGetProperty("unchecked", out _));
+    }
+
     /// <summary>
     /// KEPT, GONE and the consumer of JOBS were given subjects of 200,000 tokens. The released server ended with a stack overflow when GONE was deleted, and
     /// again at each start.

@@ -253,7 +253,10 @@ internal sealed class ConsumerRequests(
         }
 
         var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
-        var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
+        var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow())) with
+        {
+            DeadLettersChoice = await letters.FindChoiceAsync(request.Config, filled, config, rights),
+        };
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
         var change = await _changes.PutAsync(stream, settings, intent);
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
@@ -275,6 +278,12 @@ internal sealed class ConsumerRequests(
         if (change is { Outcome: ConsumerOutcome.Done, Consumer.Settings.Created: var created } && created == settings.Created)
         {
             advisories.Tell(AdvisoryAction.Create, stream.Name, name);
+
+            // In nats-server such a consumer has a group of its own, whose first election is announced.
+            if (config is { DurableName: not null, Replicas: not 1 } && change.Consumer.Group is { Followers.Length: > 0 } group)
+            {
+                advisories.TellLeadership(stream.Name, name, group, isLost: false);
+            }
         }
 
         return change switch
@@ -351,6 +360,10 @@ internal sealed class ConsumerRequests(
         Order = consumer.Order is { } order ? OrderInfo.Of(order) : null,
         DeadLetters = consumer.DeadLetters is { } dead
             ? new(consumer.Settings.DeadLetters, dead.UnstoredCount, dead.Refusal, dead.ResentLetters?.Length)
+            {
+                NumSkipped = dead.SkippedCount,
+                Unchecked = consumer.Settings.DeadLettersChoice == LetterChoice.Unchecked,
+            }
             : null,
     };
 

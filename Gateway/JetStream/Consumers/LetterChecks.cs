@@ -1,5 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Limits;
 using Microsoft.Extensions.Logging;
 
@@ -30,8 +31,8 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
     }
 
     /// <summary>
-    /// Takes the policy's stream for letters out of a completed configuration if that stream would refuse them. The client has not asked for letters, and its
-    /// consumer would stop once too many wait. A stream that the consumer has already stays.
+    /// Takes the policy's stream for letters out of a completed configuration if that stream would refuse them. The client has not asked for letters, so its
+    /// request is not refused. A stream that the consumer has already stays.
     /// </summary>
     public async Task<ConsumerConfig> CheckPolicyAsync(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, WriteRights? rights)
     {
@@ -44,6 +45,26 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
 
         LogPolicyLeftOut(completed.GivenName, streams.Account.Name, obstacle);
         return KeepLetters(requested, completed, current);
+    }
+
+    /// <summary>Says how a request has chosen the stream for letters. A client that only sends an earlier name back need not have the right to it.</summary>
+    /// <param name="requested">The configuration as the client sent it.</param>
+    /// <param name="filled">The same with all values of the policy.</param>
+    /// <param name="stored">The configuration that has passed the checks.</param>
+    /// <param name="rights">The rights of the request's sender; null for all.</param>
+    public async Task<LetterChoice> FindChoiceAsync(ConsumerConfig requested, ConsumerConfig filled, ConsumerConfig stored, WriteRights? rights)
+    {
+        if (ConsumerMetadata.DeadLettersOf(stored) is not { Length: > 0 } name)
+        {
+            return LetterChoice.Unchecked;
+        }
+
+        if (requested.Metadata?.ContainsKey(ConsumerMetadata.DeadLetters) != true)
+        {
+            return name == ConsumerMetadata.DeadLettersOf(filled) ? LetterChoice.Policy : LetterChoice.Unchecked;
+        }
+
+        return await FindObstacleAsync(name, rights) is null ? LetterChoice.Client : LetterChoice.Unchecked;
     }
 
     /// <summary>Whether the policy, and not the request, gives a consumer another stream for letters.</summary>

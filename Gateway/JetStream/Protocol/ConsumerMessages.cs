@@ -83,7 +83,16 @@ internal sealed record OrderInfo(int NumBlocked, ulong NumHeld, bool Full, IRead
 internal sealed record BlockedKeyInfo(string Key, ulong StreamSeq, DateTimeOffset Since, ulong NumHeld, uint NumFailed, bool GivenUp);
 
 /// <summary>The stream for a consumer's dead letters, the given-up messages that are not in it yet, and why it refuses them.</summary>
-internal sealed record DeadLetterInfo(string Stream, int NumUnstored, string? Error, int? NumResent);
+internal sealed record DeadLetterInfo(string Stream, int NumUnstored, string? Error, int? NumResent)
+{
+    /// <inheritdoc cref="DeadLetterStats.SkippedCount"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long NumSkipped { get; init; }
+
+    /// <summary>Whether the stream was named without a check of the right to write into it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Unchecked { get; init; }
+}
 
 /// <summary>A priority group, with its pinned client if it has one.</summary>
 internal sealed record PriorityGroupInfo(string Group, string? PinnedClientId, [property: JsonPropertyName("pinned_ts")] DateTimeOffset? PinnedTime);

@@ -38,6 +38,7 @@ internal static partial class SettingsCodec
     [MapPropertyFromSource(nameof(ConsumerSettings.MaxHeld), Use = nameof(MaxHeldOf))]
     [MapPropertyFromSource(nameof(ConsumerSettings.DeadLetters), Use = nameof(DeadLettersOf))]
     [MapPropertyFromSource(nameof(ConsumerSettings.KeyWaits), Use = nameof(KeyWaits))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.DeadLettersChoice))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);

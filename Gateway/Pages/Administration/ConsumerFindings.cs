@@ -56,6 +56,16 @@ internal static class ConsumerFindings
             yield return $"Stream {letters["stream"]} does not take its dead letters: {error}.";
         }
 
+        if ((long?)info["dead_letters"]?["num_skipped"] is > 0 and var skipped)
+        {
+            yield return $"It has given up {Messages(skipped)} without a letter, because stream {info["dead_letters"]!["stream"]} had refused too many.";
+        }
+
+        if ((bool?)info["dead_letters"]?["unchecked"] == true)
+        {
+            yield return $"Its creator's right to write into stream {info["dead_letters"]!["stream"]} was never checked. Update it to confirm, or delete it.";
+        }
+
         if ((long?)info["dead_letters"]?["num_resent"] is > 0 and var resent)
         {
             yield return $"Stream {info["dead_letters"]!["stream"]} keeps {ConfigChanges.Count(resent, "dead letter")} until what was sent again is finished.";

@@ -34,6 +34,22 @@ public sealed class ConsumerCreationTests(ThreeNodes nodes)
         }
     }
 
+    [Fact]
+    public async Task New_consumer_of_a_replicated_stream_is_announced_with_its_leader()
+    {
+        await using var client = await ServerCluster.ConnectAsync((await nodes.GetAsync()).Nodes[0]);
+        var stream = UniqueName.Next("led");
+        await AskAsync(client, "STREAM.CREATE." + stream, new { name = stream, num_replicas = 3 });
+        var elections = client.Subscribe($"$JS.EVENT.ADVISORY.CONSUMER.LEADER_ELECTED.{stream}.c");
+
+        Assert.Null(await CreateAsync(client, stream, "c"));
+
+        var advisory = JsonElement.Parse((await elections.NextAsync()).Payload);
+        Assert.NotEmpty(advisory.GetProperty("leader").GetString()!);
+        Assert.Equal(2, advisory.GetProperty("replicas").GetArrayLength());
+        await AskAsync(client, "STREAM.DELETE." + stream, body: null);
+    }
+
     /// <summary>Subscribes to a subject of its own, and creates the consumer for it; returns the number of the error, or null.</summary>
     private static Task<int?> CreateAsync(NatsConnection client, string stream, string name)
     {

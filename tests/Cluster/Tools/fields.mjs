@@ -95,6 +95,7 @@ for (const page of ["varz", "connz?auth=1&subs=detail", "routez", "subsz", "acco
 }
 
 const succeed = (request) => until(request, (answer) => answer.success);
+events.delete("consumer_leader_elected");
 await succeed(() => api("STREAM.LEADER.STEPDOWN.S"));
 await settle("STREAM.INFO.S");
 do {

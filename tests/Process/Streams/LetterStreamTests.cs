@@ -69,6 +69,34 @@ public sealed class LetterStreamTests
         Assert.Contains("keys wait for dead letters in the stream OLD", await RefusalAsync(client, "NEW", waits), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Stream_of_a_policy_that_refuses_all_letters_stops_no_consumer()
+    {
+        const int Count = 1300;
+        const string Push = """ "deliver_subject":"workers","max_ack_pending":100, """;
+        await using var servers = new ConfiguredServers();
+        var client = await servers.ConnectAsync(await servers.StartAsync(BayouServer, """bayou { consumers { "*.*": { dead_letters: DEAD } } }"""));
+        await client.CreateAsync("JOBS", "\"retention\":\"workqueue\",");
+        await client.CreateAsync("DEAD", "\"max_msg_size\":1,");
+        await client.PutConsumerAsync("JOBS", Push);
+
+        // Tools read a configuration and send it back, with the values of the policy in it.
+        await client.PutConsumerAsync("JOBS", Push + LettersIn("DEAD") + "\"description\":\"edited\",");
+        var jobs = client.Connection.Subscribe("workers");
+        for (var i = 0; i < Count; i++)
+        {
+            client.Send("JOBS.a", "job");
+        }
+
+        for (var i = 0; i < Count; i++)
+        {
+            client.Connection.Publish((await jobs.NextAsync()).ReplyTo, "+TERM"u8);
+        }
+
+        await UntilAsync(() => client.Connection.AskJetStreamAsync("CONSUMER.INFO.JOBS.c"), static info => CountUnstored(info) == Count);
+        Assert.Equal(Count, await CountAsync(client, "JOBS"));
+    }
+
     private static int CountUnstored(JsonElement info) => info.GetProperty("dead_letters").GetProperty("num_unstored").GetInt32();
 
     private static string LettersIn(string stream, string more = "") => $$""" "metadata":{"bayou.dead_letters":"{{stream}}"{{more}} }, """;

@@ -60,6 +60,7 @@ internal sealed class Crew
             (Config["deliver_subject"], Config["deliver_group"]) = ($"job-workers.{name}", "workers");
         }
 
+        HasLettersByPolicy = HasLetters && !own.ContainsKey(DeadLetters);
         IsOrdered = Key(OrderBy) is not (null or "off");
         MayWait = IsOrdered && HasLetters && Key(OnDeadLetter) == "wait";
     }
@@ -83,6 +84,9 @@ internal sealed class Crew
     public int LeastMaxPending { get; set; }
 
     public bool HasLetters => Key(DeadLetters) is { Length: > 0 };
+
+    /// <summary>Whether it has letters without having asked for them, so that no number of refused ones may stop it.</summary>
+    public bool HasLettersByPolicy { get; }
 
     public bool HasMaxDeliver => (int)Config["max_deliver"]! > 0;
 

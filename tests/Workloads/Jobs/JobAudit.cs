@@ -8,7 +8,7 @@ namespace Bayou.Workloads.Jobs;
 /// </summary>
 internal sealed class JobAudit
 {
-    /// <summary>With so many letters that are not stored, or that their keys wait for, a consumer delivers nothing new.</summary>
+    /// <summary>With so many letters that are not stored, or that their keys wait for, a consumer that asked for them delivers nothing new.</summary>
     public const int MostWaitingLetters = 1024;
 
     private const string BeforeRestore = "given up before a restore of the stream for letters was over";
@@ -138,7 +138,7 @@ internal sealed class JobAudit
         {
             (_crew, _blockers) = (crew, [.. givenUp, .. putOff]);
             _keys = crew.IsOrdered ? [.. _blockers.Select(crew.KeyOf)] : [];
-            _isStopped = givenUp.Count >= MostWaitingLetters || putOff.Count >= crew.LeastMaxPending
+            _isStopped = (givenUp.Count >= MostWaitingLetters && !crew.HasLettersByPolicy) || putOff.Count >= crew.LeastMaxPending
                 || stored.Count(job => _keys.Contains(crew.KeyOf(job))) >= crew.MostHeld;
         }
 

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Sites;
 
@@ -36,7 +37,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
         var isBoxMissing = _policies.Of(Crew.FirstName)?[ConsumerPolicies.DeadLetters] is not null && Random.Chance(0.25);
         _box = new LetterBox(Random, _site, _policies.BoxName, isBoxMissing);
 
-        // Only many bad jobs reach the limit on letters that wait. It stops a consumer whose letters are refused, and none whose policy names no real stream.
+        // Only many bad jobs reach the limit on letters that wait. It stops a consumer whose letters are refused, unless they come from a policy.
         _isFlooded = Random.Chance(_box.IsMissing ? 0.5 : _box.Config["discard"] is null ? 0 : 0.08);
         _queue = new JobQueue(this, Random, _site, account, mayHaveLimits: !_isFlooded);
         _tempers = [.. Enumerable.Repeat(Temper.Good, Random.Pick(4, 12, 30)), Temper.Poison, .. Enum.GetValues<Temper>().Where(_ => Random.Chance(0.5))];
@@ -195,6 +196,15 @@ public sealed class JobsWorkload(World world) : Workload(world)
 
         crew.Narrow(JobQueue.Lanes[0]);
         crew.IsReordered = true;
+        var request = new JsonObject { ["stream_name"] = JobQueue.Name, ["config"] = crew.Config.DeepClone() };
+        var answer = await _owner.InsistAsync($"CONSUMER.CREATE.{JobQueue.Name}.{crew.Name}", request);
+        if (crew.MayWait && ((string?)answer["error"]?["description"])?.Contains("a key waits for the dead letter", StringComparison.Ordinal) == true)
+        {
+            Tell($"gets {answer}");
+            crew.Narrow(lane: null);
+            return;
+        }
+
         await _owner.CreateConsumerAsync(JobQueue.Name, crew.Config);
         crew.NarrowedAt = World.Now;
         (await AddCrewAsync(random, Crew.SecondName, JobQueue.Lanes[1])).IsReordered = true;

@@ -88,6 +88,33 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         return (await Consumers.FindAsync(settings.Name))!;
     }
 
+    /// <summary>Creates the stream <c>DEAD</c>, which takes dead letters and refuses them at its limits.</summary>
+    public async Task<ChannelReplica> CreateDeadAsync(Func<StreamSettings, StreamSettings>? change = null)
+    {
+        var dead = new StreamSettings
+        {
+            Name = "DEAD",
+            Channel = "*DEAD",
+            Subjects = ["dead"],
+            Replicas = 1,
+            DuplicateWindow = TimeSpan.FromMinutes(2),
+            DiscardsNew = true,
+        };
+        Assert.Null((await _host.CreateStreamAsync(change?.Invoke(dead) ?? dead)).Error);
+        return (await _host.OpenChannelAsync(new ChannelName("*DEAD"), maxChannels: 0)).Channel!;
+    }
+
+    /// <summary>Lets the consumers' time pass, which their retries wait for, until something is so.</summary>
+    public async Task UntilAsync(Func<Task<bool>> isReached, int stepMilliseconds = 10)
+    {
+        for (var tries = 0; !await isReached(); tries++)
+        {
+            Assert.True(tries < 2000);
+            Time.Advance(TimeSpan.FromMilliseconds(stepMilliseconds));
+            await Task.Delay(5, Cancellation);
+        }
+    }
+
     /// <summary>Stores a message under each subject, all in one batch.</summary>
     public async Task PublishAsync(params string[] subjects)
     {

@@ -1,6 +1,5 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Xunit;
@@ -103,12 +102,12 @@ public sealed class OrderedConsumerTests
         var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", MaxDeliveries = 1 });
         await ReceiveAsync(fixture, 1);
         await consumer.AcknowledgeAsync([new(1, AckMeaning.Again, Deliveries: 1)], isConfirmed: true);
-        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters == new DeadLetterStats(1, "there is no such stream"));
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters == new DeadLetterStats(1, "there is no such stream"));
         await fixture.AssertMessagesAsync(1, 2);
 
         consumer = await LeadAsync(fixture);
-        var dead = await CreateDeadAsync(fixture);
-        await UntilAsync(fixture, () => Task.FromResult(fixture.Channel.IsDeleted(1)));
+        var dead = await fixture.CreateDeadAsync();
+        await fixture.UntilAsync(() => Task.FromResult(fixture.Channel.IsDeleted(1)));
         await ReceiveAsync(fixture, 1, 2);
         var origin = DeadLetterHeaders.Read(MessageLookup.Read(dead, 1)!.Headers)!;
         Assert.Equal(("S", "c", 1UL, 1U, "max_deliver"), (origin.Stream, origin.Consumer, origin.Sequence, origin.Deliveries, origin.Reason));
@@ -123,7 +122,7 @@ public sealed class OrderedConsumerTests
     public async Task WaitingKey_OutlastsALeader_AndGoesOnInOrderWithItsLetter()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         await fixture.PublishAsync("s.a", "s.a");
         var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = true });
         await ReceiveAsync(fixture, 1);
@@ -150,7 +149,7 @@ public sealed class OrderedConsumerTests
     public async Task Letter_IsSentAgainToItsConsumerAlone(StreamRetention retention, ulong resent)
     {
         await using var fixture = await ConsumerFixture.StartAsync(retention);
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
         var other = await fixture.CreateAsync(Plain with { Name = "other", Address = "other" });
         await fixture.PublishAsync("s.a");
@@ -174,7 +173,7 @@ public sealed class OrderedConsumerTests
     public async Task LetterWhoseCopyWouldBeLostOrHideAnother_IsNotSentAgain(StreamRetention retention, string filter, string reason)
     {
         await using var fixture = await ConsumerFixture.StartAsync(retention);
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
         await fixture.PublishAsync("s.a", "s.a");
         await ReceiveAsync(fixture, 1, 2);
@@ -187,17 +186,23 @@ public sealed class OrderedConsumerTests
     }
 
     [Fact]
-    public async Task LetterOfAJobThatTheFilterHasDropped_IsNotSentAgain()
+    public async Task JobWhoseKeyWaits_StaysInTheFilter_AndIsNotSentAgainOnceTheFilterHasDroppedIt()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
         var consumer = await fixture.CreateAsync(settings);
         await fixture.PublishAsync("s.b");
         await ReceiveAsync(fixture, 1);
         await TerminateAsync(fixture, consumer, 1);
-        await fixture.Consumers.PutAsync(settings with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        var narrow = settings with { Filters = ["s.a"], Config = [1] };
+        var refused = await fixture.Consumers.PutAsync(narrow, ConsumerIntent.Update);
+        Assert.Equal(ConsumerOutcome.Unavailable, refused.Outcome);
+        Assert.Contains("dead letter of job 1", refused.Reason, StringComparison.Ordinal);
 
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        await ReceiveAsync(fixture, 1, 1);
+        Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(narrow, ConsumerIntent.Update)).Outcome);
         var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
         Assert.Equal(ConsumerOutcome.Unavailable, change.Outcome);
         Assert.Contains("no longer matches", change.Reason, StringComparison.Ordinal);
@@ -218,8 +223,8 @@ public sealed class OrderedConsumerTests
         await fixture.Consumers.PutAsync(settings with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         Assert.Equal(ConsumerOutcome.Unavailable, (await fixture.Consumers.ResetAsync("c", sequence)).Outcome);
 
-        await CreateDeadAsync(fixture);
-        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
+        await fixture.CreateDeadAsync();
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
         Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.ResetAsync("c", sequence)).Outcome);
     }
 
@@ -227,7 +232,7 @@ public sealed class OrderedConsumerTests
     public async Task LetterThatIsSentAgain_StaysUntilItsAck_AlsoUnderANewLeader()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
         await fixture.PublishAsync("s.a");
         await ReceiveAsync(fixture, 1);
@@ -241,14 +246,14 @@ public sealed class OrderedConsumerTests
         Assert.False(dead.IsDeleted(1));
 
         await AckAsync(consumer, 1);
-        await UntilAsync(fixture, async () => dead.IsDeleted(1) && (await consumer.InspectAsync()).DeadLetters!.ResentLetters is null);
+        await fixture.UntilAsync(async () => dead.IsDeleted(1) && (await consumer.InspectAsync()).DeadLetters!.ResentLetters is null);
     }
 
     [Fact]
     public async Task StreamForLetters_CannotChangeWhileAKeyWaitsForOne()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
-        var dead = await CreateDeadAsync(fixture);
+        var dead = await fixture.CreateDeadAsync();
         var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
         var consumer = await fixture.CreateAsync(settings);
         await fixture.PublishAsync("s.a");
@@ -284,14 +289,23 @@ public sealed class OrderedConsumerTests
     public async Task FullStreamOfLetters_SaysWhy()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
-        await CreateDeadAsync(fixture, maxMessages: 1);
+        await fixture.CreateDeadAsync(static dead => dead with { MaxMessages = 1 });
         await fixture.PublishAsync("s.a", "s.b");
         var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
         await ReceiveAsync(fixture, 1, 2);
         await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended), new(2, AckMeaning.Ended)], isConfirmed: true);
-        await UntilAsync(fixture, async () =>
+        await fixture.UntilAsync(async () =>
             (await consumer.InspectAsync()).DeadLetters == new DeadLetterStats(1, "maximum messages exceeded") && fixture.Channel.IsDeleted(1));
         await fixture.AssertMessagesAsync(2);
+    }
+
+    [Fact]
+    public async Task ConsumerThatHasABucketForItsLetters_SaysSoBeforeTheFirstOne()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.CreateDeadAsync(static dead => dead with { Subjects = ["$KV.dead.>"] });
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        Assert.Equal(new DeadLetterStats(0, "it is a bucket"), (await consumer.InspectAsync()).DeadLetters);
     }
 
     private static async Task<Arrival[]> ReceiveAsync(ConsumerFixture fixture, params ulong[] sequences)
@@ -307,7 +321,7 @@ public sealed class OrderedConsumerTests
     private static async Task TerminateAsync(ConsumerFixture fixture, ConsumerDelivery consumer, ulong sequence)
     {
         await consumer.AcknowledgeAsync([new(sequence, AckMeaning.Ended, Reason: "bad\r\nprice")], isConfirmed: true);
-        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
         await AckAsync(consumer);
     }
 
@@ -316,31 +330,5 @@ public sealed class OrderedConsumerTests
         fixture.Lead();
         await fixture.Consumers.ResumeAsync();
         return (await fixture.Consumers.FindAsync("c"))!;
-    }
-
-    private static async Task<ChannelReplica> CreateDeadAsync(ConsumerFixture fixture, long maxMessages = 0)
-    {
-        Assert.Null((await fixture.Host.CreateStreamAsync(new StreamSettings
-        {
-            Name = "DEAD",
-            Channel = "*DEAD",
-            Subjects = ["dead"],
-            Replicas = 1,
-            DuplicateWindow = TimeSpan.FromMinutes(2),
-            MaxMessages = maxMessages,
-            DiscardsNew = true,
-        })).Error);
-        return (await fixture.Host.OpenChannelAsync(new ChannelName("*DEAD"), maxChannels: 0)).Channel!;
-    }
-
-    /// <summary>Lets the consumers' time pass, which their retries wait for, until something is so.</summary>
-    private static async Task UntilAsync(ConsumerFixture fixture, Func<Task<bool>> isReached)
-    {
-        for (var tries = 0; !await isReached(); tries++)
-        {
-            Assert.True(tries < 2000);
-            fixture.Time.Advance(TimeSpan.FromMilliseconds(10));
-            await Task.Delay(5, ConsumerFixture.Cancellation);
-        }
     }
 }

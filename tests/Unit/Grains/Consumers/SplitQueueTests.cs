@@ -115,6 +115,108 @@ public sealed class SplitQueueTests
         Assert.Equal(0, (await (await fixture.Consumers.FindAsync("c"))!.InspectAsync()).DeadLetters!.UnstoredCount);
     }
 
+    [Theory]
+    [InlineData("", "before")]
+    [InlineData("subject", "before")]
+    [InlineData("", "after")]
+    [InlineData("subject", "after")]
+    [InlineData("", "under a new leader")]
+    public async Task JobThatIsTerminatedAndHasNoLetterYet_GoesToTheOtherConsumer_AndGetsNone(string order, string when)
+    {
+        var whole = Whole with { OrderBy = order, DeadLetters = "DEAD" };
+        var terminated = new ConsumerAck(1, AckMeaning.Ended);
+        await using var fixture = await NarrowAsync(whole, when == "before" ? terminated : null);
+        await fixture.CreateAsync(Other);
+        if (when == "under a new leader")
+        {
+            fixture.Lead();
+        }
+
+        if (when != "before")
+        {
+            await AnswerAsync(fixture, terminated);
+        }
+
+        await CountAfterAsync(fixture, Minute);
+        Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
+        var dead = await fixture.CreateDeadAsync();
+        await SettleLettersAsync(fixture);
+        fixture.Lead();
+        await SettleLettersAsync(fixture);
+        Assert.Equal(0UL, dead.LastSequence);
+        await fixture.AssertMessagesAsync(1);
+    }
+
+    [Fact]
+    public async Task JobThatWasGivenUpBeforeTheSplit_GetsNoLetterWhenItsFirstConsumerIsGivenAStreamForThem()
+    {
+        var whole = Whole with { MaxDeliveries = 1 };
+        await using var fixture = await NarrowAsync(whole, new(1, AckMeaning.Again, Deliveries: 1));
+        var dead = await fixture.CreateDeadAsync();
+        await fixture.CreateAsync(Other);
+        await fixture.Inboxes["other"].ReceiveAsync(1);
+
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], DeadLetters = "DEAD", Config = [2] }, ConsumerIntent.Update);
+        await SettleLettersAsync(fixture);
+        Assert.Equal(0UL, dead.LastSequence);
+        await fixture.AssertMessagesAsync(1);
+    }
+
+    [Fact]
+    public async Task OwedLetter_WaitsForTheOtherConsumersWorker_IfTheFilterIsPutBack()
+    {
+        var whole = Whole with { DeadLetters = "DEAD" };
+        await using var fixture = await NarrowAsync(whole, new(1, AckMeaning.Ended));
+        var other = await fixture.CreateAsync(Other);
+        await fixture.Inboxes["other"].ReceiveAsync(1);
+        var dead = await fixture.CreateDeadAsync();
+        await fixture.Consumers.PutAsync(Other with { Filters = ["s.c"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a", "s.b"], Config = [2] }, ConsumerIntent.Update);
+        await CountAfterAsync(fixture, Minute);
+        await CountAfterAsync(fixture, Minute);
+        Assert.Equal(0UL, dead.LastSequence);
+
+        await other.AcknowledgeAsync([new(1, AckMeaning.Again, Deliveries: 1)], isConfirmed: true);
+        await SettleLettersAsync(fixture);
+        Assert.Equal(1UL, dead.LastSequence);
+    }
+
+    [Theory]
+    [InlineData("", false, false)]
+    [InlineData("", true, false)]
+    [InlineData("", true, true)]
+    [InlineData("subject", false, false)]
+    [InlineData("subject", true, true)]
+    public async Task JobThatFails_GoesToAConsumerThatHadPassedItOver(string order, bool hasFailedBefore, bool hasNewLeader)
+    {
+        await using var fixture = await NarrowAsync(order);
+        var other = Other with { OrderBy = order, Filters = ["s.c"], MaxDeliveries = 1 };
+        await fixture.PublishAsync("s.c");
+        var consumer = await fixture.CreateAsync(other);
+        await fixture.Inboxes["other"].ReceiveAsync(1);
+        await consumer.AcknowledgeAsync([new(2)], isConfirmed: true);
+        if (hasFailedBefore)
+        {
+            await AnswerAsync(fixture, new(1, AckMeaning.Again, Deliveries: 1));
+        }
+
+        if (hasNewLeader)
+        {
+            fixture.Lead();
+        }
+
+        await fixture.Consumers.PutAsync(other with { Filters = ["s.b", "s.c"], Config = [1] }, ConsumerIntent.Update);
+        if (!hasFailedBefore)
+        {
+            Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 9 * Minute));
+        }
+
+        await CountAfterAsync(fixture, 11 * Minute);
+        Assert.Equal([2UL, 1UL], (await fixture.Inboxes["other"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+        await (await fixture.Consumers.FindAsync("other"))!.AcknowledgeAsync([new(1)], isConfirmed: true);
+        await fixture.AssertMessagesAsync();
+    }
+
     /// <summary>A gateway checks this too, but another request can take the subject between its check and its update.</summary>
     [Fact]
     public async Task FilterThatIsPutBack_IsRefusedWhileAnotherConsumerHasTheSubject()
@@ -129,14 +231,27 @@ public sealed class SplitQueueTests
 
     private static Task<ConsumerFixture> NarrowAsync(string order) => NarrowAsync(Whole with { OrderBy = order });
 
-    private static async Task<ConsumerFixture> NarrowAsync(ConsumerSettings whole)
+    private static async Task<ConsumerFixture> NarrowAsync(ConsumerSettings whole, ConsumerAck? answerBefore = null)
     {
         var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
         await fixture.PublishAsync("s.b");
         await fixture.CreateAsync(whole);
         await fixture.Inboxes["to"].ReceiveAsync(1);
+        if (answerBefore is { } ack)
+        {
+            await AnswerAsync(fixture, ack);
+        }
+
         await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         return fixture;
+    }
+
+    /// <summary>Lets time pass until the first consumer owes no letter.</summary>
+    private static async Task SettleLettersAsync(ConsumerFixture fixture)
+    {
+        var consumer = (await fixture.Consumers.FindAsync("c"))!;
+        consumer.Resume();
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
     }
 
     private static async Task AnswerAsync(ConsumerFixture fixture, ConsumerAck ack) =>
