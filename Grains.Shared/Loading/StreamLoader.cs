@@ -103,25 +103,47 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
     public Task PurgeAsync(string subject) => CallAsync(leader => leader.PurgeAsync(new StreamPurge(subject), Group));
 
-    public Task PutSourcesAsync(SourceOffset[] sources) => CallAsync(leader => leader.RestoreSourcesAsync(sources, Group));
-
-    /// <summary>Creates a consumer. All have to be there before the stream opens, or its retention would drop what they have yet to read.</summary>
-    public async Task PutConsumerAsync(ConsumerSettings consumer)
-    {
-        var change = await CallAsync(leader => leader.PutConsumerAsync(consumer, ConsumerIntent.Create, Group));
-        if (change!.Outcome != ConsumerOutcome.Done)
-        {
-            var reason = change.Outcome == ConsumerOutcome.TooMany ? "maximum consumers limit reached" : change.Reason;
-            throw new InvalidDataException($"consumer {consumer.Name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
-        }
-    }
-
-    /// <summary>Deletes a consumer of the closed stream. An open stream of interest would drop the messages that it has yet to read.</summary>
-    public Task DeleteConsumerAsync(string name) => CallAsync(async leader =>
+    public Task PutSourcesAsync(SourceOffset[] sources) => CallAsync(async leader =>
     {
         await RequireClosedAsync();
-        return await leader.DeleteConsumerAsync(name);
+        return await leader.RestoreSourcesAsync(sources, Group);
     });
+
+    /// <summary>Creates a consumer. All have to be there before the stream opens, or its retention would drop what they have yet to read.</summary>
+    public Task PutConsumerAsync(ConsumerSettings consumer) =>
+        ChangeConsumerAsync(consumer, leader => leader.PutConsumerAsync(consumer, ConsumerIntent.Create, Group));
+
+    /// <summary>
+    /// Creates a consumer of a copy, or moves on the one that another loader has made. That one is never deleted: the other loader may open the stream at any
+    /// moment, and a stream of interest drops the messages of a consumer that goes.
+    /// </summary>
+    public async Task CarryConsumerOverAsync(ConsumerSettings consumer)
+    {
+        var found = await CallAsync(leader => leader.InspectConsumersAsync(consumer.Name));
+
+        // Asked after the figures, so that they are those of the closed stream.
+        await RequireClosedAsync();
+        if (found is not [var known])
+        {
+            await PutConsumerAsync(consumer);
+            return;
+        }
+
+        if (known.Settings.Created != consumer.Created)
+        {
+            throw new InvalidDataException($"the copy has another consumer {consumer.Name} than the old server; delete it here");
+        }
+
+        await ChangeConsumerAsync(consumer, leader => leader.PutConsumerAsync(consumer, ConsumerIntent.CreateOrUpdate, Group));
+        if (consumer.Start == ConsumerStart.Sequence && known.LastDelivered < consumer.StartAfter)
+        {
+            await ChangeConsumerAsync(consumer, async leader =>
+            {
+                await RequireClosedAsync();
+                return await leader.ResetConsumerAsync(consumer.Name, consumer.StartAfter + 1);
+            });
+        }
+    }
 
     public async Task<StreamStats> InspectAsync(StreamQuestion question)
     {
@@ -188,6 +210,15 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
         }
     }
 
+    /// <summary>Makes sure that a copy is still closed. Another loader may open it at any time, and its group stays the same.</summary>
+    public async Task RequireClosedAsync()
+    {
+        if (_isCopy && !IsSameCopy(await target.FindAsync(_stream.Name), _stream))
+        {
+            throw new InvalidDataException("its copy was deleted or finished meanwhile");
+        }
+    }
+
     private static bool IsSameCopy(StreamSettings? found, StreamSettings copy) => found is { Phase: StreamPhase.Migrating or StreamPhase.Arriving }
         && (found.Phase, found.Created, found.Move?.Id) == (copy.Phase, copy.Created, copy.Move?.Id);
 
@@ -195,12 +226,13 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
     private bool IsOwnAndClosed(StreamSettings? found) => _isCopy ? IsSameCopy(found, _stream) : _mark.IsOn(found);
 
-    /// <summary>Another loader may open a copy at any time, and its group stays the same.</summary>
-    private async Task RequireClosedAsync()
+    private async Task ChangeConsumerAsync(ConsumerSettings consumer, Func<IStreamGrain, Task<ConsumerChange?>> call)
     {
-        if (_isCopy && !IsSameCopy(await target.FindAsync(_stream.Name), _stream))
+        var change = await CallAsync(call);
+        if (change!.Outcome != ConsumerOutcome.Done)
         {
-            throw new InvalidDataException("its copy was deleted or finished meanwhile");
+            var reason = change.Outcome == ConsumerOutcome.TooMany ? "maximum consumers limit reached" : change.Reason;
+            throw new InvalidDataException($"consumer {consumer.Name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
         }
     }
 

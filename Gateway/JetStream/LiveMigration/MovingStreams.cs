@@ -137,16 +137,9 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
 
     private async Task<string?> OpenAsync(StreamLoader loader, StreamSettings copy, StreamConfig config, StreamHandover handover)
     {
-        var known = handover.Consumers is [] ? [] : await streams.ReadConsumersAsync(copy, name: null);
         foreach (var consumer in handover.Consumers)
         {
-            if (known.ContainsKey(consumer.Name))
-            {
-                // An earlier try has left it, and the old server may have got further since.
-                await loader.DeleteConsumerAsync(consumer.Name);
-            }
-
-            await loader.PutConsumerAsync(consumer);
+            await loader.CarryConsumerOverAsync(consumer);
         }
 
         if (handover.Sources is not [])
@@ -154,6 +147,8 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             await loader.PutSourcesAsync(handover.Sources);
         }
 
+        // Another command may have opened the stream, and a client may have updated it since.
+        await loader.RequireClosedAsync();
         var own = SettingsCodec.ToSettings(config, copy.Channel, copy.Created) with { FirstSequence = 0, IsPromoted = config.Mirror is null };
         if (await streams.FinishAsync(await loader.OpenAsync(OwnWindow.Write(own, isOwn: null))) is { } error)
         {

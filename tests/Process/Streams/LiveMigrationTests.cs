@@ -18,6 +18,7 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         """;
 
     private const string Logins = "accounts { A { user: a, password: a }, B { user: b, password: b } }";
+    private const string Interest = "\"retention\":\"interest\",";
     private const string Queue = "\"retention\":\"workqueue\",";
 
     private readonly ConfiguredServers _servers = new();
@@ -89,6 +90,35 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Equal(8, (await back.PublishAsync("ORDERS.x", "8")).GetProperty("seq").GetInt32());
         await back.ExpectAsync("ALL", "7 8");
         Assert.Contains("Nothing is copied", (await Programs.TryAsync(copy)).Output, StringComparison.Ordinal);
+    }
+
+    /// <summary>Two commands may finish at once, and a stream of interest that one of them has opened drops the messages of a consumer that goes.</summary>
+    [Fact]
+    public async Task Finish_moves_the_consumer_of_another_try_on_and_never_deletes_it()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await there.CreateAsync("S", Interest);
+        await there.PutConsumerAsync("S");
+        await PublishAsync(there, "S", 1, 3);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S");
+
+        // This try creates the consumer, and cannot open the stream.
+        await here.Connection.AskJetStreamAsync("STREAM.CREATE.RIVAL", """{"name":"RIVAL","subjects":["S.x"]}""");
+        Assert.Contains("but not these: S (subjects overlap", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await here.Connection.AskJetStreamAsync("STREAM.DELETE.RIVAL");
+        await TakeAsync(there, "S", acknowledges: [true, true, true]);
+        await there.ExpectAsync("S", "");
+        await ExpectEqualAsync(there, here, "S");
+
+        // A deletion would end this request.
+        var waiting = here.PullAsync("S");
+        await UntilAsync(() => here.Connection.AskJetStreamAsync("CONSUMER.INFO.S.c"), static info => info.GetProperty("num_waiting").GetInt32() == 1);
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        await here.PublishAsync("S.x", "4");
+        Assert.Equal("4", (await waiting).Text);
     }
 
     [Fact]

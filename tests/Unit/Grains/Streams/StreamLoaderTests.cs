@@ -12,6 +12,7 @@ public sealed class StreamLoaderTests
 {
     private static readonly StreamSettings Open = new() { Name = "S", Channel = "*S", Subjects = ["s"], Created = 1 };
     private static readonly StreamSettings Copy = Open.ForMove();
+    private static readonly ConsumerSettings Consumer = new() { Name = "c", Protocol = 0, Created = 1, Start = ConsumerStart.Sequence, StartAfter = 5 };
 
     private readonly OneStream _target = new();
     private readonly IGrainFactory _grains = DispatchProxy.Create<IGrainFactory, Finder>();
@@ -72,16 +73,32 @@ public sealed class StreamLoaderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task CopyThatAnotherLoaderHasOpened_KeepsItsConsumers_AndStaysOpen(bool isOpened)
+    public async Task CopyThatAnotherLoaderHasOpened_KeepsItsConsumersAndSources_AndStaysOpen(bool isOpened)
     {
         var loader = StreamLoader.Resume(_target, _grains, TimeProvider.System, Copy, group: 7);
         _target.Stream = (isOpened ? Open : Copy) with { Group = 7 };
-        var deletion = await Record.ExceptionAsync(() => loader.DeleteConsumerAsync("c"));
+        var consumer = await Record.ExceptionAsync(() => loader.CarryConsumerOverAsync(Consumer));
+        var sources = await Record.ExceptionAsync(() => loader.PutSourcesAsync([]));
         var change = await Record.ExceptionAsync(() => loader.ChangeAsync(Copy));
 
-        Assert.Equal(isOpened ? 0 : 1, ((Finder)_grains).DeletedConsumers.Count);
+        Assert.Equal(isOpened ? [] : ["PutConsumerAsync", "RestoreSourcesAsync"], ((Finder)_grains).Changes);
         Assert.Equal(isOpened ? StreamPhase.Open : StreamPhase.Migrating, _target.Stream.Phase);
-        Assert.Equal((isOpened, isOpened), (deletion is InvalidDataException, change is InvalidDataException));
+        Assert.All([consumer, sources, change], refusal => Assert.Equal(isOpened, refusal is InvalidDataException));
+    }
+
+    /// <summary>The copy's consumer was created at the time 1, and stands behind message 5.</summary>
+    [Theory]
+    [InlineData(1, 4UL, "PutConsumerAsync")]
+    [InlineData(1, 5UL, "PutConsumerAsync")]
+    [InlineData(1, 6UL, "PutConsumerAsync ResetConsumerAsync")]
+    [InlineData(2, 5UL, "")]
+    public async Task ConsumerOfAnotherLoader_IsOnlyMovedOn(long created, ulong after, string changes)
+    {
+        _target.Stream = Copy with { Group = 7 };
+        var loader = StreamLoader.Resume(_target, _grains, TimeProvider.System, Copy, group: 7);
+        var refusal = await Record.ExceptionAsync(() => loader.CarryConsumerOverAsync(Consumer with { Created = created, StartAfter = after }));
+
+        Assert.Equal((changes, created != 1), (string.Join(' ', ((Finder)_grains).Changes), refusal is InvalidDataException));
     }
 
     /// <summary>Stands for the grain factory, the grain of all streams, and the stream's leader.</summary>
@@ -89,7 +106,7 @@ public sealed class StreamLoaderTests
     {
         internal Func<StreamSettings?> Find { get; set; } = static () => null;
 
-        internal List<string> DeletedConsumers { get; private set; } = [];
+        internal List<string> Changes { get; private set; } = [];
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
@@ -103,14 +120,21 @@ public sealed class StreamLoaderTests
                 return Task.FromResult(new ChannelChange { Outcome = ChannelChangeOutcome.Done });
             }
 
-            if (targetMethod.Name == nameof(IStreamGrain.DeleteConsumerAsync))
+            if (targetMethod.Name == nameof(IStreamGrain.InspectConsumersAsync))
             {
-                DeletedConsumers.Add((string)args![0]!);
-                return Task.FromResult<bool?>(true);
+                return Task.FromResult<ConsumerStats[]?>([new ConsumerStats { Settings = Consumer, LastDelivered = Consumer.StartAfter }]);
+            }
+
+            if (targetMethod.DeclaringType == typeof(IStreamGrain))
+            {
+                Changes.Add(targetMethod.Name);
+                return targetMethod.ReturnType == typeof(Task<bool?>)
+                    ? Task.FromResult<bool?>(true)
+                    : Task.FromResult<ConsumerChange?>(new ConsumerChange(ConsumerOutcome.Done));
             }
 
             var grain = (Finder)Create(targetMethod.ReturnType, typeof(Finder));
-            (grain.Find, grain.DeletedConsumers) = (Find, DeletedConsumers);
+            (grain.Find, grain.Changes) = (Find, Changes);
             return grain;
         }
     }
