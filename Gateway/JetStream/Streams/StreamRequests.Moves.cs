@@ -78,7 +78,7 @@ internal sealed partial class StreamRequests
         {
             { Outcome: StreamOutcome.Done, Stream: { } moving } => await DescribeChangedAsync(moving),
             { Outcome: StreamOutcome.NoServers, Reason: var reason } =>
-                ApiErrors.ClusterNoPeers with { Description = $"{ApiErrors.ClusterNoPeers.Description} in cluster {target}: {reason}" },
+                ApiErrors.ClusterNoPeers with { Description = $"the stream cannot move to cluster {target}: {reason}" },
             { Outcome: StreamOutcome.Changed, Stream.Move: { } other } => InProgress(other),
             var refused => ErrorOf(refused),
         };

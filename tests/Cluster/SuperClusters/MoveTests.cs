@@ -220,7 +220,8 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
 
         var refusal = await east.PlaceAsync("HEAVY", West);
         Assert.Equal(10005, CodeOf(refusal));
-        Assert.Contains("its account has room for", refusal.GetProperty("error").GetProperty("description").GetString(), StringComparison.Ordinal);
+        Assert.Matches(
+            "^the stream cannot move to cluster west: .* its account has room for", refusal.GetProperty("error").GetProperty("description").GetString());
         Assert.False((await east.AskAsync("STREAM.INFO.HEAVY")).TryGetProperty("move", out _));
     }
 
