@@ -45,12 +45,18 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
         {
             // The library repeats a request whose answer was an error, although the first one may have been stored.
             var found = await FindAsync();
-            if (OwnerOf(found) == _owner || (found is not null && IsFree(found) && await TryPutAsync(_owner, found)))
+            if (OwnerOf(found) == _owner)
             {
                 break;
             }
 
-            if (tries == MaxTries || (found is not null && !IsFree(found)))
+            var isHeld = found is not null && !await IsFreeAsync(found);
+            if (found is not null && !isHeld && await TryPutAsync(_owner, found))
+            {
+                break;
+            }
+
+            if (tries == MaxTries || isHeld)
             {
                 throw new IOException($"Another backup is writing here. If it was killed, its lock ends after {LockTime.TotalMinutes} minutes.");
             }
@@ -91,8 +97,16 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
 
     private static string? OwnerOf(GetObjectMetadataResponse? found) => found?.Metadata[OwnerField];
 
-    private bool IsFree(GetObjectMetadataResponse found) =>
-        OwnerOf(found) == NoOwner || !(time.GetUtcNow().UtcTicks - found.LastModified?.ToUniversalTime().Ticks < LockTime.Ticks);
+    private async Task<bool> IsFreeAsync(GetObjectMetadataResponse found) =>
+        OwnerOf(found) == NoOwner || !(await ReadClockAsync() - found.LastModified?.ToUniversalTime() < LockTime);
+
+    /// <summary>Learns the bucket's time from an object that is written for this. The lock has the bucket's time, and this machine's may be wrong.</summary>
+    private async Task<DateTime?> ReadClockAsync()
+    {
+        var request = new PutObjectRequest { BucketName = bucket, Key = key + ".clock", InputStream = new MemoryStream([0]), UseChunkEncoding = false };
+        await _requests.SendAsync(end => s3.PutObjectAsync(request, end));
+        return (await _requests.SendAsync(end => s3.GetObjectMetadataAsync(bucket, request.Key, end))).LastModified?.ToUniversalTime();
+    }
 
     private async Task KeepRenewingAsync(PeriodicTimer timer)
     {

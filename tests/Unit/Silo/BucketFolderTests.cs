@@ -27,11 +27,13 @@ public sealed class BucketFolderTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task LockOfABackupThatWasKilled_EndsAfterFiveMinutes(bool lacksIfMatch)
+    [InlineData(false, 0)]
+    [InlineData(true, 0)]
+    [InlineData(false, 10)]
+    [InlineData(false, -10)]
+    public async Task LockOfABackupThatWasKilled_EndsAfterFiveMinutes(bool lacksIfMatch, int minutesAhead)
     {
-        _s3.LacksIfMatch = lacksIfMatch;
+        (_s3.LacksIfMatch, _s3.ClockOffset) = (lacksIfMatch, TimeSpan.FromMinutes(minutesAhead));
         _s3.Store(Lock, [], owner: null);
         _time.Advance(TimeSpan.FromSeconds(299));
         Assert.StartsWith("Another backup is writing here.", (await Assert.ThrowsAsync<IOException>(_folder.LockAsync)).Message, StringComparison.Ordinal);

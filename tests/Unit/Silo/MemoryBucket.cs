@@ -18,6 +18,9 @@ internal sealed class MemoryBucket(FakeTimeProvider time)
     /// <summary>Whether each write comes twice, as when its first answer was an error.</summary>
     public bool RepeatsPuts { get; set; }
 
+    /// <summary>How far the bucket's clock is ahead of the command's.</summary>
+    public TimeSpan ClockOffset { get; set; }
+
     public bool LacksIfMatch { get; set; }
 
     public HttpStatusCode? DeleteRefusal { get; set; }
@@ -36,7 +39,7 @@ internal sealed class MemoryBucket(FakeTimeProvider time)
 
     public bool Has(string key) => _objects.ContainsKey(key);
 
-    public void Store(string key, byte[] bytes, string? owner) => _objects[key] = new Stored(bytes, owner, time.GetUtcNow());
+    public void Store(string key, byte[] bytes, string? owner) => _objects[key] = new Stored(bytes, owner, time.GetUtcNow() + ClockOffset);
 
     public override Task<PutObjectResponse> PutObjectAsync(PutObjectRequest request, CancellationToken cancellationToken = default)
     {
