@@ -20,6 +20,9 @@ internal sealed class ServerRoom
 
     public StreamByteLimit Limit { get; set; } = static _ => null;
 
+    /// <summary>The bytes that the streams of one kind take now.</summary>
+    public long TakenBytes(bool isInMemory) => Interlocked.Read(ref BytesOf(isInMemory));
+
     private ref long BytesOf(bool isInMemory) => ref isInMemory ? ref _memoryBytes : ref _fileBytes;
 
     /// <summary>The part of the room that one replica takes. On the replica's worker.</summary>

@@ -113,9 +113,21 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
     {
         _firings = _state!.Schedules.ToRecords().Select(static firing => new NextFiring(firing.Sequence, firing.Next)).ToLookup(static next => next.Sequence);
 
+        RequireRoomOnServer(long.CreateSaturating(_state.Bytes));
         var streams = new ClusterStreams(host, grains, time);
         _loader = new BackupLoad(streams, grains, time, _wanted!, _encryption, Renew);
         Require(await _loader.BeginAsync(long.CreateSaturating(_state.Bytes), await streams.FindRoomAsync(_wanted!)));
+    }
+
+    /// <summary>In a cluster the stream's servers are not known yet, and each may have another limit.</summary>
+    private void RequireRoomOnServer(long bytes)
+    {
+        var (room, isInMemory) = (host.Registry.Room, _wanted!.IsCapturing && _wanted.IsInMemory());
+        if (_wanted.IsCapturing && host.Services.Peers.Current.Silos.Count <= 1 && room.Limit(isInMemory) is > 0 and var limit
+            && Math.Max(0, limit - room.TakenBytes(isInMemory)) is var left && bytes > left)
+        {
+            throw new InvalidDataException($"its messages take {bytes} bytes, and the server's limit leaves room for {left}");
+        }
     }
 
     private Task AppendAsync(ReadOnlyMemory<byte> batches)

@@ -103,6 +103,12 @@ public sealed class LiveRestoreTests
 
         await RefuseAsync("small", "max_file: 6000", $"its messages take {Count * 131} bytes, and its account has room for 6000");
 
+        await File.WriteAllTextAsync(directory.File("full.conf"), "jetstream { max_file_store: 6000 }", TestContext.Current.CancellationToken);
+        await using (var full = await StartAsync(directory.File("full"), "-c", directory.File("full.conf")))
+        {
+            Assert.Contains("limit leaves room for 6000", await full.AdministerAsync($"restore --from {file}", exitCode: 1), StringComparison.Ordinal);
+        }
+
         // Under a key each message grows by 41 bytes.
         await RefuseAsync("keyed", "max_file: 1MB, disk_max_stream_bytes: 8000", $"max_bytes of {Count * 172} or more", "-encryption_key", "new");
 
