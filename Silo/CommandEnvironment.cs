@@ -1,5 +1,6 @@
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
+using Bayou.Postgres;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.StoreCommands;
 
@@ -17,6 +18,9 @@ internal sealed record CommandEnvironment
 
     /// <summary>Creates the store for a restore; throws <see cref="IOException"/> if there is one.</summary>
     public required Func<ServerOptions, Task<IImportTarget>> CreateStore { get; init; }
+
+    /// <summary>Gives the variables and files from which a server's configuration is read.</summary>
+    public Func<ConfigurationEnvironment> Configuration { get; init; } = static () => new();
 
     /// <summary>Whether Ctrl+C and SIGTERM cancel the command.</summary>
     public bool HeedsSignals { get; init; }
@@ -37,6 +41,7 @@ internal sealed record CommandEnvironment
         CreateHttpHandler = static () => new HttpClientHandler(),
         Files = new LocalBackupFiles(),
         CreateStore = ImportTargets.CreateAsync,
+        Configuration = static () => ConfigurationEnvironment.OfProcess() with { Databases = PostgresDriver.Instance },
         HeedsSignals = true,
     };
 }

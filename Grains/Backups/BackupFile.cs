@@ -21,13 +21,13 @@ public static class BackupFile
             switch (part, content.Channels.LastOrDefault())
             {
                 case (BackupPart.Stream or BackupPart.Channel, null or { StatePiece: not null }):
-                    content.Channels.Add(part == BackupPart.Stream ? ReadStream(body) : ReadChannel(Encoding.UTF8.GetString(body)));
+                    content.Channels.Add(part == BackupPart.Stream ? ReadStream(body.Span) : ReadChannel(Encoding.UTF8.GetString(body.Span)));
                     break;
                 case (BackupPart.Messages, { StatePiece: null } channel):
-                    channel.Pieces.Add(Note(body));
+                    channel.Pieces.Add(Note(body.Span));
                     break;
                 case (BackupPart.State, { StatePiece: null } channel):
-                    channel.StatePiece = Note(body);
+                    channel.StatePiece = Note(body.Span);
                     break;
                 default:
                     throw new IOException($"The backup has a part in the wrong place: {part}.");
@@ -43,7 +43,7 @@ public static class BackupFile
         content.Remarks.Add(reader.End.Remarks);
         return new SavedGeneration(ReadAsync, name, content);
 
-        Piece Note(byte[] bytes)
+        Piece Note(ReadOnlySpan<byte> bytes)
         {
             var piece = new Piece { Hash = ByteString.CopyFrom(SHA256.HashData(bytes)), Bytes = (uint)bytes.Length };
             offsets[piece.Hash] = reader.Summary.Bytes - bytes.Length;
@@ -59,7 +59,7 @@ public static class BackupFile
         }
     }
 
-    private static SavedChannel ReadStream(byte[] body)
+    private static SavedChannel ReadStream(ReadOnlySpan<byte> body)
     {
         var creation = CreateChannel.Parser.ParseFrom(body);
         return new SavedChannel

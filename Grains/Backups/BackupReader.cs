@@ -14,6 +14,12 @@ public sealed class BackupReader
     private readonly Stream? _copy;
     private readonly BackupHead _head;
     private readonly List<BackupRemark> _found = [];
+    private readonly byte[] _header = new byte[BackupPartHeader.Bytes];
+
+    /// <summary>Parts are read into these in turn: one has the part that was returned last, and the other the part after it.</summary>
+    private readonly byte[][] _buffers = [[], []];
+    private readonly RestoreCheck? _check;
+    private int _turn;
     private long _offset;
     private int _channels;
     private long _messages;
@@ -23,17 +29,21 @@ public sealed class BackupReader
     private BatchOrder? _order;
 
     /// <summary>The part after the last messages that were returned.</summary>
-    private (BackupPart Part, byte[] Body)? _ahead;
+    private (BackupPart Part, ReadOnlyMemory<byte> Body)? _ahead;
 
-    /// <summary>Reads the head. Everything that is read is written to <paramref name="copy"/>, too, if there is one.</summary>
-    public BackupReader(Stream source, Stream? copy = null)
+    /// <summary>Reads the head.</summary>
+    /// <param name="source">The backup.</param>
+    /// <param name="copy">Gets everything that is read.</param>
+    /// <param name="check">Checks everything that is read for the server that is to get it.</param>
+    public BackupReader(Stream source, Stream? copy = null, RestoreCheck? check = null)
     {
-        (_source, _copy) = (source, copy);
-        _head = ReadStored() is (BackupPart.Head, var head) ? BackupHead.Parser.ParseFrom(head) : throw new IOException(NoBackup);
+        (_source, _copy, _check) = (source, copy, check);
+        _head = ReadStored() is (BackupPart.Head, var head) ? BackupHead.Parser.ParseFrom(head.Span) : throw new IOException(NoBackup);
+        check?.Begin(_head);
     }
 
     /// <summary>Id of the streaming cluster that was backed up.</summary>
-    public string ClusterId => _head.Level > 0 ? _head.Id : _head.ClusterId;
+    public string ClusterId => ClusterIdOf(_head);
 
     public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(_head.TakenAt);
 
@@ -68,7 +78,11 @@ public sealed class BackupReader
         return Summary;
     }
 
-    /// <summary>Reads the next part. Each sequence comes once, and a state comes only after all the messages that it counts.</summary>
+    internal static string ClusterIdOf(BackupHead head) => head.Level > 0 ? head.Id : head.ClusterId;
+
+    /// <summary>
+    /// Reads the next part, whose bytes are valid until the next call. Each sequence comes once, and a state comes only after all the messages that it counts.
+    /// </summary>
     internal (BackupPart Part, ReadOnlyMemory<byte> Body) Read()
     {
         var (part, body) = _ahead ?? ReadStored();
@@ -77,14 +91,22 @@ public sealed class BackupReader
         {
             case BackupPart.Stream or BackupPart.Channel when _order is null:
                 _hasChannels |= part == BackupPart.Channel;
-                _order = new BatchOrder(part == BackupPart.Stream ? CreateChannel.Parser.ParseFrom(body).Name : Encoding.UTF8.GetString(body));
+                var creation = part == BackupPart.Stream
+                    ? CreateChannel.Parser.ParseFrom(body.Span)
+                    : new CreateChannel { Name = Encoding.UTF8.GetString(body.Span) };
+                _order = new BatchOrder(creation.Name);
+                _check?.BeginChannel(creation);
                 return (part, body);
             case BackupPart.Messages when _order is not null:
                 // An earlier version may have read a last batch that goes beyond the state.
                 _ahead = ReadStored();
-                return (part, _order.Take(body, _ahead is (BackupPart.State, var next) ? ChannelState.Parser.ParseFrom(next).LastSequence : ulong.MaxValue));
+                var last = _ahead is (BackupPart.State, var next) ? ChannelState.Parser.ParseFrom(next.Span).LastSequence : ulong.MaxValue;
+                var batches = _order.Take(body, last);
+                _check?.Add(_check.Inspect(batches));
+                return (part, batches);
             case BackupPart.State when _order is not null:
-                var state = _order.Compare(body);
+                var state = _order.Compare(body.Span);
+                _check?.EndChannel(state);
                 if (_order.CountEmpty(state) is > 0 and var lacking)
                 {
                     _found.Add(BackupRemarks.Lacking(state.Name, lacking));
@@ -100,37 +122,55 @@ public sealed class BackupReader
         }
     }
 
-    /// <summary>Reads the next part as it is in the file, and checks only its checksums. Not to be mixed with <see cref="Read"/>.</summary>
-    internal (BackupPart Part, byte[] Body) ReadStored()
+    /// <summary>
+    /// Reads the next part as it is in the file, and checks only its checksums. The call after the next one overwrites its bytes. Not to be mixed with
+    /// <see cref="Read"/>.
+    /// </summary>
+    internal (BackupPart Part, ReadOnlyMemory<byte> Body) ReadStored()
     {
-        var header = ReadBytes(BackupPartHeader.Bytes);
-        if (!BackupPartHeader.TryRead(header, out var part, out var bytes, out var checksum))
+        Fill(_header);
+        if (!BackupPartHeader.TryRead(_header, out var part, out var bytes, out var checksum))
         {
-            throw new IOException(_offset == header.Length ? NoBackup : $"The backup is damaged at {_offset - header.Length}.");
+            throw new IOException(_offset == _header.Length ? NoBackup : $"The backup is damaged at {_offset - _header.Length}.");
         }
 
-        var body = ReadBytes(bytes);
-        if (Checksum.Crc32C(body) != checksum)
+        var body = NextBuffer(bytes);
+        Fill(body.Span);
+        if (Checksum.Crc32C(body.Span) != checksum)
         {
             throw new IOException($"The backup is damaged between {_offset - bytes} and {_offset}.");
         }
 
         if (part == BackupPart.End)
         {
-            End = Generation.Parser.ParseFrom(body);
+            End = Generation.Parser.ParseFrom(body.Span);
         }
 
-        _copy?.Write(header);
-        _copy?.Write(body);
+        _copy?.Write(_header);
+        _copy?.Write(body.Span);
         return (part, body);
     }
 
-    private byte[] ReadBytes(int count)
+    private Memory<byte> NextBuffer(int count)
     {
-        var bytes = GC.AllocateUninitializedArray<byte>(count);
-        var read = _source.ReadAtLeast(bytes, count, throwOnEndOfStream: false);
+        _turn = 1 - _turn;
+        if (_buffers[_turn].Length < count)
+        {
+            // Parts of messages differ a little in length, so the buffer gets room for the next ones too.
+            _buffers[_turn] = GC.AllocateUninitializedArray<byte>(Math.Max(count, int.CreateSaturating(Math.Min(count * 1.25, Array.MaxLength))));
+        }
+
+        return _buffers[_turn].AsMemory(0, count);
+    }
+
+    private void Fill(Span<byte> bytes)
+    {
+        var read = _source.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         _offset += read;
-        return read == count ? bytes : throw new IOException($"The backup ends after {_offset} bytes, and is not complete.");
+        if (read < bytes.Length)
+        {
+            throw new IOException($"The backup ends after {_offset} bytes, and is not complete.");
+        }
     }
 }
 

@@ -38,6 +38,9 @@ internal static class BackupRemarks
     public static BackupRemark Lacking(string channel, ulong count) =>
         new($"The {new ChannelName(channel).Described} lacks {count} of its messages, which were removed or overwritten while it was saved.", IsFault: true);
 
+    public static BackupRemark Unreadable(string channel, ulong count) =>
+        new($"The {new ChannelName(channel).Described} has {count} messages that no key of the backup decrypts.", IsFault: true);
+
     public static BackupRemark[] Of(Generation backup) => [.. backup.Remarks.Select(static remark => new BackupRemark(remark.Text, remark.IsFault))];
 
     private static string NameOf(SavedChannel channel) => new ChannelName(channel.Name).Described;

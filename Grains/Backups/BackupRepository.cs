@@ -27,10 +27,10 @@ public sealed class BackupRepository(IBackupFolder folder)
         name ??= await ListAsync() is [.., var newest] ? newest : throw new IOException("There is no backup in this place.");
         var path = $"{Generations}/{name}";
         var bytes = (IsName(name) ? await ReadFileAsync(path) : null)
-            ?? throw new IOException($"There is no generation {name}. The newest are: {string.Join(", ", (await ListAsync()).TakeLast(5))}.");
+            ?? throw Gone($"There is no generation {name}. The newest are: {string.Join(", ", (await ListAsync()).TakeLast(5))}.");
         var length = bytes.Length - SHA256.HashSizeInBytes;
         return length > 0 && SHA256.HashData(bytes.AsSpan(0, length)).AsSpan().SequenceEqual(bytes.AsSpan(length))
-            ? new SavedGeneration(ReadAsync, name, Generation.Parser.ParseFrom(bytes, 0, length))
+            ? Open(name, Generation.Parser.ParseFrom(bytes, 0, length))
             : throw new IOException($"{path} is damaged.");
     }
 
@@ -82,7 +82,7 @@ public sealed class BackupRepository(IBackupFolder folder)
         var name = NameAfter(names, DateTimeOffset.FromUnixTimeMilliseconds(generation.Head.TakenAt));
         var bytes = generation.ToByteArray();
         await folder.WriteAsync($"{Generations}/{name}", (byte[])[.. bytes, .. SHA256.HashData(bytes)]);
-        var added = new AddedGeneration(new SavedGeneration(ReadAsync, name, generation), writer.WrittenBytes + bytes.Length, Removed: 0);
+        var added = new AddedGeneration(Open(name, generation), writer.WrittenBytes + bytes.Length, Removed: 0);
         if (writer.LacksStreams)
         {
             return added;
@@ -106,9 +106,20 @@ public sealed class BackupRepository(IBackupFolder folder)
 
     internal static IEnumerable<Piece> PiecesOf(SavedChannel channel) => channel.StatePiece is { } state ? channel.Pieces.Append(state) : channel.Pieces;
 
-    private async Task<byte[]> ReadAsync(SavedChannel channel, Piece piece)
+    private static BackupNotReadException Gone(string message) => new(message) { IsGone = true };
+
+    private SavedGeneration Open(string name, Generation content) => new((channel, piece) => ReadAsync(name, channel, piece), name, content);
+
+    private async Task<byte[]> ReadAsync(string generation, SavedChannel channel, Piece piece)
     {
         var bytes = await ReadFileAsync(PathOf(piece));
+
+        // A generation is removed before its pieces, so one that is still there has really lost this piece.
+        if (bytes is null && await ReadFileAsync($"{Generations}/{generation}") is null)
+        {
+            throw Gone($"A newer backup has pushed generation {generation} out while it was read.");
+        }
+
         return bytes is not null && piece.Hash.Span.SequenceEqual(SHA256.HashData(bytes))
             ? bytes
             : throw new IOException($"{PathOf(piece)} is {(bytes is null ? "missing" : "damaged")}. It is a part of {channel.Stream}.");
@@ -122,7 +133,7 @@ public sealed class BackupRepository(IBackupFolder folder)
         }
         catch (IOException exception)
         {
-            throw new BackupNotReadException(exception);
+            throw new BackupNotReadException(exception.Message, exception);
         }
     }
 

@@ -2,7 +2,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Storage;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
@@ -20,6 +20,9 @@ public sealed class SavedGeneration
     internal delegate Task<byte[]> PieceReader(SavedChannel channel, Piece piece);
 
     public string Name { get; }
+
+    /// <inheritdoc cref="BackupReader.ClusterId"/>
+    public string ClusterId => BackupReader.ClusterIdOf(Content.Head);
 
     public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(Content.Head.TakenAt);
 
@@ -65,32 +68,43 @@ public sealed class SavedGeneration
     public IEnumerable<SavedGeneration> Split() => Content.Channels.Reverse()
         .Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
 
-    /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that would stop one.</summary>
+    /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that is damaged.</summary>
     /// <param name="results">What was found for pieces of other generations, which are not read again.</param>
-    public async Task<IReadOnlyList<string>> VerifyAsync(Dictionary<string, CheckedPiece> results)
+    /// <param name="check">Gets all that is sound. If it refuses the head, nothing is read.</param>
+    public async Task<IReadOnlyList<string>> VerifyAsync(Dictionary<string, CheckedPiece> results, RestoreCheck? check = null)
     {
-        if (Content.Head.Level > StorageOptions.NewestLevel)
-        {
-            return [$"Backup {Name} was made by a newer version of Bayou, and needs one to be restored."];
-        }
-
         var faults = new List<string>();
         _found.Clear();
+        check?.Begin(Content.Head);
+        if (check is { Refusals.Count: > 0 })
+        {
+            return faults;
+        }
+
         foreach (var channel in Content.Channels)
         {
+            check?.BeginChannel(channel.Creation.IsEmpty ? new CreateChannel { Name = channel.Name } : CreateChannel.Parser.ParseFrom(channel.Creation));
             var (order, before) = (new BatchOrder(channel.Name), faults.Count);
             foreach (var piece in channel.Pieces)
             {
-                var path = BackupRepository.PathOf(piece);
-                var result = results[path] = results.GetValueOrDefault(path) ?? await CheckAsync(channel, piece);
+                var key = $"{BackupRepository.PathOf(piece)} {check?.Conditions}";
+                var result = results[key] = results.GetValueOrDefault(key) ?? await CheckAsync(channel, piece, check);
+                check?.Add(result.Findings);
                 faults.AddRange(result.Fault is null ? [] : [result.Fault]);
                 order.Note(result.Runs, result.Digest, result.Empty);
             }
 
             try
             {
-                var state = await ReadStateAsync(channel);
-                if (faults.Count == before && order.CountEmpty(order.Compare(state.Span)) is > 0 and var lacking)
+                var saved = await ReadStateAsync(channel);
+                if (faults.Count > before)
+                {
+                    continue;
+                }
+
+                var state = order.Compare(saved.Span);
+                check?.EndChannel(state);
+                if (order.CountEmpty(state) is > 0 and var lacking)
                 {
                     _found.Add(BackupRemarks.Lacking(channel.Name, lacking));
                 }
@@ -139,13 +153,13 @@ public sealed class SavedGeneration
     private async Task<ReadOnlyMemory<byte>> ReadStateAsync(SavedChannel channel) =>
         channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;
 
-    private async Task<CheckedPiece> CheckAsync(SavedChannel channel, Piece piece)
+    private async Task<CheckedPiece> CheckAsync(SavedChannel channel, Piece piece, RestoreCheck? check)
     {
         try
         {
             var order = new BatchOrder(channel.Name);
-            order.Take(await _read(channel, piece));
-            return new CheckedPiece(order.Runs, order.Empty, order.Digest, Fault: null);
+            var batches = order.Take(await _read(channel, piece));
+            return new CheckedPiece(order.Runs, order.Empty, order.Digest, Fault: null) { Findings = check?.Inspect(batches) ?? default };
         }
         catch (IOException exception) when (exception is not BackupNotReadException)
         {
@@ -159,4 +173,7 @@ public sealed class SavedGeneration
 /// <param name="Empty">Those of them that have no message.</param>
 /// <param name="Digest">Its share of the channel's digest.</param>
 /// <param name="Fault">Why it cannot be used; null if it is sound.</param>
-public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, SequenceSet? Empty, ulong Digest, string? Fault);
+public sealed record CheckedPiece(IReadOnlyList<SequenceRange> Runs, SequenceSet? Empty, ulong Digest, string? Fault)
+{
+    public MessageFindings Findings { get; init; }
+}

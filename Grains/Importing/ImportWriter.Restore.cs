@@ -21,12 +21,13 @@ public sealed partial class ImportWriter
     /// <summary>Adds everything that is in a backup.</summary>
     /// <param name="backup">The backup.</param>
     /// <param name="guess">Guesses a stream's settings from its name, for early backups that have streams without settings.</param>
+    /// <param name="advance">Takes the bytes of the messages that were added since its last call.</param>
     /// <exception cref="IOException">The backup is damaged, is from a newer version, or is encrypted with another key than this server's.</exception>
-    public BackupSummary Restore(BackupReader backup, Func<string, StreamSettings> guess)
+    public BackupSummary Restore(BackupReader backup, Func<string, StreamSettings> guess, Action<long>? advance = null)
     {
         if (backup.Level > _store.KnownLevel)
         {
-            throw new IOException("The backup was made by a newer version of Bayou, and needs one to be restored.");
+            throw new IOException(RestoreCheck.NewerVersion);
         }
 
         if (BackupKeys.Open(backup.Head, _cipher) is { } refusal)
@@ -42,7 +43,8 @@ public sealed partial class ImportWriter
 
         while (backup.Read() is (not BackupPart.End and var part, var body))
         {
-            RestoreChannel(part == BackupPart.Stream ? CreateChannel.Parser.ParseFrom(body.Span) : CreationOf(Encoding.UTF8.GetString(body.Span)), backup);
+            var creation = part == BackupPart.Stream ? CreateChannel.Parser.ParseFrom(body.Span) : CreationOf(Encoding.UTF8.GetString(body.Span));
+            RestoreChannel(creation, backup, advance);
         }
 
         return backup.Summary;
@@ -66,7 +68,7 @@ public sealed partial class ImportWriter
         }
     }
 
-    private void RestoreChannel(CreateChannel command, BackupReader backup)
+    private void RestoreChannel(CreateChannel command, BackupReader backup, Action<long>? advance)
     {
         var name = command.Name;
         if (command.Stream is not null || ChannelKey.Parse(name).Account != ChannelKey.Global)
@@ -93,6 +95,7 @@ public sealed partial class ImportWriter
             }
 
             WriteRun();
+            advance?.Invoke(part.Body.Length);
         }
 
         if (DigestOf(log) != backup.LastDigest)
@@ -171,7 +174,7 @@ public sealed partial class ImportWriter
     private static ulong DigestOf(IChannelLog log)
     {
         var digest = 0UL;
-        using var reader = log.OpenReader();
+        using var reader = log.OpenScan();
         reader.Seek(1);
         while (reader.TryRead(out var batch))
         {

@@ -1,9 +1,9 @@
 using System.Text;
+using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Encryption;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Shared.Loading;
@@ -41,6 +41,7 @@ public sealed partial class ImportWriter
     private readonly SiloNumber _own;
     private readonly PayloadCipher? _cipher;
     private readonly List<GroupCheckpoint> _groups = [];
+    private readonly List<ChannelSize> _sizes = [];
 
     /// <param name="store">An empty store.</param>
     /// <param name="cluster">This server's cluster settings. Other servers named in them join later, with empty directories.</param>
@@ -67,6 +68,9 @@ public sealed partial class ImportWriter
         _metadata = MetadataStateMachine.Found(founding.Founders, cluster.StreamingId);
         _own = _metadata.Silos.Find(store.Identity.Silo);
     }
+
+    /// <summary>The channels and streams that were added.</summary>
+    public IReadOnlyList<ChannelSize> Sizes => _sizes;
 
     /// <summary>Adds a client's session. Call it before adding the client's subscriptions.</summary>
     public void AddClient(SourceClient client) => _sessions.Add(client);
@@ -133,15 +137,13 @@ public sealed partial class ImportWriter
     private GroupId Create(CreateChannel command)
     {
         var created = _metadata.Apply(new MetadataCommand { CreateChannel = command });
-        return created is { Error: null, StreamOutcome: StreamOutcome.Done }
-            ? created.Group
-            : throw new SourceException(
-                $"The {new ChannelName(command.Name).Described} cannot be created: {created.Error ?? $"{created.StreamOutcome} {created.Stream}"}.");
+        return RestoreCheck.FindRefusal(command.Name, created) is { } refusal ? throw new SourceException(refusal) : created.Group;
     }
 
     private void Keep(GroupId group, ulong index, ChannelStateMachine machine)
     {
         var placement = _metadata.Find(group)!;
+        _sizes.Add(ChannelSize.Of(machine.Name, placement.Stream, machine.Bytes));
         Keep(group, placement.On(_own)!.Value, placement.Founders, index, machine.Save());
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Hosting.Configuration;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 using NATS.Client.Core;
@@ -40,6 +41,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     public IBackupFiles Files => outside.Files;
 
     public TimeProvider Time => outside.Time;
+
+    public ConfigurationEnvironment Configuration => outside.Configuration();
 
     /// <summary>Adds the common options to a command and its subcommands.</summary>
     public Command Extend(Command command)

@@ -29,16 +29,26 @@ internal sealed class BackupCommand(AdminConsole console)
     private readonly Option<int> _keep = new("--keep") { Description = "Generations that stay there", DefaultValueFactory = static _ => 24 };
     private readonly Option<string?> _list = new("--list") { Description = "List the generations in a place", HelpName = "place" };
     private readonly Option<string?> _verify = new("--verify") { Description = "Read and check a file, or all generations in a place", HelpName = "place" };
+    private readonly Option<string?> _config = new("--config", "-c")
+    {
+        Description = "With --verify: the configuration of the server that would get the backup, for its keys and limits",
+        HelpName = "file",
+    };
 
     public Command Create()
     {
-        var command = console.Extend(new Command(Name, "Save channels and streams for \"bayou restore\"") { _file, _channel, _to, _keep, _list, _verify });
+        var command = console.Extend(
+            new Command(Name, "Save channels and streams for \"bayou restore\"") { _file, _channel, _to, _keep, _list, _verify, _config });
         command.Validators.Add(result =>
         {
             string?[] places = [result.GetValue(_file), result.GetValue(_to), result.GetValue(_list), result.GetValue(_verify)];
             if (places.Count(static place => place is not null) != 1)
             {
                 result.AddError("Name a file, or give one of --to, --list and --verify.");
+            }
+            else if (result.GetValue(_config) is not null && result.GetValue(_verify) is null)
+            {
+                result.AddError("--config goes with --verify.");
             }
         });
         _keep.Validators.Add(static result =>
@@ -51,7 +61,8 @@ internal sealed class BackupCommand(AdminConsole console)
         command.SetAction((parse, cancellation) =>
             parse.GetValue(_to) is { } place ? console.RunAsync(parse, "Not saved", client => AddAsync(parse, place, client, cancellation))
             : parse.GetValue(_file) is { } file ? console.RunAsync(parse, "Not saved", client => SaveAsync(parse, file, client, cancellation))
-            : console.RunAsync(parse, "Not read", _ => ListAsync(parse.GetValue(_list) ?? parse.GetValue(_verify)!, parse.GetValue(_verify) is not null)));
+            : parse.GetValue(_list) is { } listed ? console.RunAsync(parse, "Not read", _ => new BackupListing(console).ListAsync(listed))
+            : console.RunAsync(parse, "Not read", _ => new BackupListing(console).VerifyAsync(parse.GetValue(_verify)!, parse.GetValue(_config))));
         return command;
     }
 
@@ -153,56 +164,5 @@ internal sealed class BackupCommand(AdminConsole console)
         }
 
         return AdminExitCode.Done;
-    }
-
-    private async Task<int> VerifyFileAsync(string path)
-    {
-        await using var file = console.Files.OpenRead(path);
-        var reader = new BackupReader(file);
-        var saved = reader.ReadToEnd();
-        var state = HasFault(reader.Remarks) ? "Incomplete" : reader.Remarks.Count > 0 ? "Not one moment" : "Good";
-        await console.Output.WriteLineAsync($"{state}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}");
-        await console.Errors.WriteAsync(BackupPlace.Show(reader.Remarks));
-        return HasFault(reader.Remarks) ? AdminExitCode.Refused : AdminExitCode.Done;
-    }
-
-    private async Task<int> ListAsync(string place, bool verifies)
-    {
-        if (verifies && !BackupPlace.IsRepository(place, console.Files))
-        {
-            return await VerifyFileAsync(place);
-        }
-
-        using var folder = BackupPlace.Open(place, console.Files, CancellationToken.None);
-        var repository = new BackupRepository(folder);
-        var names = await repository.ListAsync() is [_, ..] found ? found : throw new IOException($"There is no backup in {place}.");
-        var table = new TextTable("GENERATION", "STREAMS", "BYTES", "STATE");
-        var (results, faults, remarks) = (new Dictionary<string, CheckedPiece>(StringComparer.Ordinal), new List<string>(), new List<string>());
-        var isNewestIncomplete = false;
-        foreach (var name in names)
-        {
-            try
-            {
-                var generation = await repository.OpenAsync(name);
-                var own = verifies ? await generation.VerifyAsync(results) : [];
-                faults.AddRange(own);
-                isNewestIncomplete = HasFault(generation.Remarks);
-                var state = own.Count > 0 ? "damaged"
-                    : HasFault(generation.Remarks) ? "incomplete"
-                    : generation.Remarks.Count > 0 ? "not one moment"
-                    : verifies ? "good" : "not checked";
-                table.Add(name, $"{generation.Streams.Count}", $"{generation.Bytes}", state);
-                remarks.AddRange(generation.Remarks.Select(remark => $"{name}: {remark.Text}"));
-            }
-            catch (IOException exception)
-            {
-                faults.Add(exception.Message);
-                table.Add(name, "-", "-", exception is BackupNotReadException ? "not read" : "damaged");
-            }
-        }
-
-        await console.Output.WriteAsync(table.ToString());
-        await console.Errors.WriteAsync(string.Concat(remarks.Concat(faults.Distinct()).Select(static line => line + "\n")));
-        return faults.Count > 0 || (verifies && isNewestIncomplete) ? AdminExitCode.Refused : AdminExitCode.Done;
     }
 }

@@ -77,7 +77,10 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         }
 
         await SubjectConflicts.RequireNoneAsync(missing, cluster);
-        await BackupPlace.RequireWholeAsync(missing);
+
+        // Keys and limits are the server's to check.
+        using var check = new RestoreCheck(new RestoreTarget(console.Time.GetUtcNow()));
+        await BackupPlace.RequireWholeAsync(missing, check, console.Output);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks));
         foreach (var stream in missing.Split())

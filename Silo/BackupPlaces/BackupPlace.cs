@@ -19,18 +19,22 @@ internal sealed class BackupPlace
         : place.Contains("://", StringComparison.Ordinal) ? throw new IOException("Backups go to a directory, or to s3://bucket/folder.")
         : files.OpenFolder(place);
 
-    /// <summary>Reads every piece of a generation.</summary>
-    /// <exception cref="IOException">One is missing or damaged.</exception>
-    public static async Task RequireWholeAsync(SavedGeneration generation)
+    /// <summary>Reads every piece of a generation, and says so first, since that may take long.</summary>
+    /// <exception cref="IOException">One is missing or damaged, or the check refuses the generation.</exception>
+    public static async Task RequireWholeAsync(SavedGeneration generation, RestoreCheck check, TextWriter output)
     {
-        if (await generation.VerifyAsync([]) is [_, ..] faults)
+        await output.WriteLineAsync($"Checking {generation.Bytes} bytes of {generation.Name} before anything is changed.");
+        List<string> faults = [.. await generation.VerifyAsync([], check), .. check.Refusals];
+        if (faults.Count > 0)
         {
             throw new IOException($"Generation {generation.Name} cannot be restored, and nothing was changed:\n{string.Join('\n', faults.Take(20))}");
         }
     }
 
     /// <summary>The remarks of a backup, a line for each.</summary>
-    public static string Show(IEnumerable<BackupRemark> remarks) => string.Concat(remarks.Select(static remark => remark.Text + "\n"));
+    public static string Show(IEnumerable<BackupRemark> remarks) => Show(remarks.Select(static remark => remark.Text));
+
+    public static string Show(IEnumerable<string> sentences) => string.Concat(sentences.Select(static sentence => sentence + "\n"));
 
     public Command AddTo(Command command)
     {

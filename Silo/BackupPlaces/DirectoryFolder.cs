@@ -9,11 +9,23 @@ internal sealed class DirectoryFolder(string root) : IBackupFolder
     public Task<Dictionary<string, long>> ListAsync(string folder)
     {
         var directory = new DirectoryInfo(Path.Combine(root, folder));
-        return Task.FromResult((directory.Exists ? directory.EnumerateFiles("*", SearchOption.AllDirectories) : [])
+
+        // A backup may remove a file while another command lists it.
+        return Task.FromResult((directory.Exists ? directory.EnumerateFiles("*", SearchOption.AllDirectories) : []).Where(static file => file.Exists)
             .ToDictionary(file => Path.GetRelativePath(root, file.FullName).Replace('\\', '/'), static file => file.Length, StringComparer.Ordinal));
     }
 
-    public async Task<byte[]?> ReadAsync(string name) => Path.Combine(root, name) is var path && File.Exists(path) ? await File.ReadAllBytesAsync(path) : null;
+    public async Task<byte[]?> ReadAsync(string name)
+    {
+        try
+        {
+            return await File.ReadAllBytesAsync(Path.Combine(root, name));
+        }
+        catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+    }
 
     public async Task WriteAsync(string name, ReadOnlyMemory<byte> bytes)
     {

@@ -12,13 +12,21 @@ internal sealed class DirectoryTarget : IImportTarget
 {
     private readonly string _path;
     private readonly string _staging;
+    private RealDisk? _disk;
     private SiloStore? _store;
-    private bool _isComplete;
+    private WriteBehind? _behind;
+    private bool _isMoved;
 
     private DirectoryTarget(string path, string staging) => (_path, _staging) = (path, staging);
 
     /// <summary>The store, created on first use, since a refused import often never needs it. A failed write throws, and the directory is deleted.</summary>
-    public ISiloStore Store => _store ??= SiloStore.Open(new RealDisk(_staging), new StorageOptions(), static _ => { });
+    public ISiloStore Store => _store ??= SiloStore.Open(Disk, new StorageOptions(), static _ => { });
+
+    public long FreeBytes => Disk.FreeBytes;
+
+    private RealDisk Disk => _disk ??= new RealDisk(_staging);
+
+    private Task Syncing => _behind?.Syncing ?? Task.CompletedTask;
 
     /// <exception cref="IOException">The directory is not empty, or the temporary directory exists.</exception>
     public static DirectoryTarget Create(string directory)
@@ -35,38 +43,60 @@ internal sealed class DirectoryTarget : IImportTarget
             throw new IOException($"{staging} exists. Another import or restore is running; remove the directory if it was interrupted.");
         }
 
+        // The last name is synced when the store is complete.
+        RealDisk.CreateFolder(Path.GetDirectoryName(path)!);
         Directory.CreateDirectory(staging);
         return new DirectoryTarget(path, staging);
     }
 
+    public void NoteWritten(long bytes) => (_behind ??= new WriteBehind(Disk)).NoteWritten(bytes);
+
     /// <summary>Renames the temporary directory to its final name.</summary>
-    public Task CompleteAsync()
+    public async Task CompleteAsync()
     {
+        await Syncing;
         CloseStore();
         if (Directory.Exists(_path))
         {
             Directory.Delete(_path);
         }
 
-        RealDisk.MoveDirectory(_staging, _path);
-        _isComplete = true;
-        return Task.CompletedTask;
+        Directory.Move(_staging, _path);
+        _isMoved = true;
+        try
+        {
+            RealDisk.SyncFolder(Path.GetDirectoryName(_path)!);
+        }
+        catch (IOException exception)
+        {
+            throw new IOException($"The store is complete, but its name {_path} may not be on the disk: {exception.Message}", exception);
+        }
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        if (!_isComplete)
+        if (_isMoved)
+        {
+            return;
+        }
+
+        // A store that is discarded need not have reached the disk.
+        await Syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
         {
             CloseStore();
             Directory.Delete(_staging, recursive: true);
         }
-
-        return ValueTask.CompletedTask;
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // This must not hide why the store is discarded. The next try names the directory that is left.
+        }
     }
 
     private void CloseStore()
     {
-        _store?.Dispose();
-        _store = null;
+        // A store closes its disk.
+        ((IDisposable?)_store ?? _disk)?.Dispose();
+        (_store, _disk) = (null, null);
     }
 }

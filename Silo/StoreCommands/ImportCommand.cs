@@ -89,8 +89,9 @@ internal static class ImportCommand
             return null;
         }
 
-        await NewStore.FillAsync(target, options, TimeProvider.System, writer => Write(plan, writer));
-        await output.WriteLineAsync($"Imported into {options.StoreLocation}");
+        NewStore.RequireRoom(target, options, plan.Channels.Sum(static one => (long)one.Extent.Bytes));
+        var excess = await NewStore.FillAsync(target, options, TimeProvider.System, writer => Write(plan, writer));
+        await output.WriteLineAsync(string.Join('\n', [$"Imported into {options.StoreLocation}", .. excess]));
         return null;
     }
 

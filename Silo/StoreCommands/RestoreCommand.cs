@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Backups;
-using Bayou.Grains.Importing;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Silo.BackupPlaces;
@@ -50,37 +50,45 @@ internal static class RestoreCommand
         var from = parsed.GetValue(FromOption)!;
         using var folder = BackupPlace.IsRepository(from, outside.Files) ? BackupPlace.Open(from, outside.Files, CancellationToken.None) : null;
         var generation = folder is null ? null : await place.SelectAsync(parsed, folder);
-        if (generation is not null)
-        {
-            await BackupPlace.RequireWholeAsync(generation);
-        }
-
-        await using var source = generation is not null ? outside.ForBlockingReads(GenerationStream.Open(generation, isStateFirst: false))
+        using var check = new RestoreCheck(
+            new RestoreTarget(outside.Time.GetUtcNow()) { CreateCipher = options.Streaming.CreateCipher, Streaming = options.Streaming });
+        await using var file = generation is not null ? null
             : place.IsChosen(parsed) ? throw new IOException("A file is restored whole. Generations, accounts and streams are chosen in a directory or bucket.")
             : from == "-" ? Console.OpenStandardInput()
             : outside.Files.OpenRead(from);
-        var backup = new BackupReader(source);
-        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{backup.ClusterId}\", of {backup.TakenAt:u}"));
-        if (backup.ClusterId != options.Streaming.ClusterId)
+        var backup = file is null ? null : new BackupReader(file, check: check);
+        var (clusterId, takenAt) = backup is null ? (generation!.ClusterId, generation.TakenAt) : (backup.ClusterId, backup.TakenAt);
+        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{clusterId}\", of {takenAt:u}"));
+        if (clusterId != options.Streaming.ClusterId)
         {
             throw new IOException($"The server's cluster id would be \"{options.Streaming.ClusterId}\": configure the same one (-cid).");
         }
 
+        // A generation may take hours to download, so all that can be refused without it comes first.
         await using var target = await outside.CreateStore(options);
+        NewStore.RequireRoom(target, options, generation?.Bytes ?? (file!.CanSeek ? file.Length : 0));
+        if (generation is not null)
+        {
+            await BackupPlace.RequireWholeAsync(generation, check, output);
+        }
+
+        await using var pieces = generation is null ? null : outside.ForBlockingReads(GenerationStream.Open(generation, isStateFirst: false));
+        backup ??= new BackupReader(pieces!);
         var (restored, guessed) = (default(BackupSummary), new List<string>());
-        await NewStore.FillAsync(target, options, outside.Time, Write, outside.Serializers);
+        var excess = await NewStore.FillAsync(
+            target, options, outside.Time, writer => restored = writer.Restore(backup, Guess, target.NoteWritten), outside.Serializers);
         await output.WriteLineAsync($"Restored into {options.StoreLocation}. {restored.Noun}: {restored.Channels}, messages: {restored.Messages}");
-        await output.WriteAsync(BackupPlace.Show(backup.Remarks));
+        await output.WriteAsync(BackupPlace.Show([.. backup.Remarks, .. check.Remarks]) + BackupPlace.Show([.. check.Notes, .. excess]));
         foreach (var stream in guessed)
         {
             await output.WriteLineAsync(
                 $"Stream {stream}: an older version made the backup, and left out its settings. Set its subjects and limits with \"nats stream edit\".");
         }
 
-        void Write(ImportWriter writer) => restored = writer.Restore(backup, stream =>
+        StreamSettings Guess(string stream)
         {
             guessed.Add(stream);
-            return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
-        });
+            return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), takenAt);
+        }
     }
 }

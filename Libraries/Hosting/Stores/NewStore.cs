@@ -15,10 +15,22 @@ namespace Bayou.Hosting.Stores;
 /// <summary>Fills the store for an import or a restore.</summary>
 internal static class NewStore
 {
+    /// <exception cref="IOException">The disk has less room than the messages take.</exception>
+    public static void RequireRoom(IImportTarget target, ServerOptions options, long bytes)
+    {
+        if (target.FreeBytes is var free && free < bytes)
+        {
+            throw new IOException(
+                $"The new store needs about {bytes} bytes, and {options.StoreLocation} has {free} free. Make room, or name a directory on another disk.");
+        }
+    }
+
     /// <summary>Fills the store through <paramref name="write"/>, and completes it. Serializers are built unless the caller has them.</summary>
-    public static async Task FillAsync(
+    /// <returns>A sentence for each limit of the server or of an account that the store exceeds.</returns>
+    public static async Task<List<string>> FillAsync(
         IImportTarget target, ServerOptions options, TimeProvider time, Action<ImportWriter> write, IServiceProvider? serializers = null)
     {
+        List<string> excess;
         await using (var own = serializers is null ? SiloContainer.BuildSerializers() : null)
         {
             var silo = serializers ?? own!;
@@ -33,9 +45,11 @@ internal static class NewStore
                 options.Streaming.CreateCipher());
             write(writer);
             writer.Complete();
+            excess = StoreLimits.FindExcess(options.Gateway, writer.Sizes);
         }
 
         await target.CompleteAsync();
+        return excess;
     }
 
     private static ulong NewSecret()
@@ -51,6 +65,16 @@ internal interface IImportTarget : IAsyncDisposable
 {
     /// <summary>An empty store to write to.</summary>
     ISiloStore Store { get; }
+
+    /// <summary>The room on its disk, where that is known.</summary>
+    long FreeBytes => long.MaxValue;
+
+    /// <summary>Takes the bytes of messages that were written, so that the disk can begin with them.</summary>
+    /// <exception cref="IOException">Earlier ones have not reached the disk.</exception>
+    void NoteWritten(long bytes)
+    {
+        // A store that writes at once has nothing to begin.
+    }
 
     /// <summary>Marks the store as completely written, so that a server may start on it.</summary>
     Task CompleteAsync();

@@ -18,13 +18,10 @@ internal sealed class StagedStore : IImportTarget
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     private const string IdentityFiles = "IDENT.";
 
-    private const long WriteBehindBytes = 32 << 20;
-
     private readonly string _directory;
     private readonly RealDisk _disk;
+    private readonly WriteBehind _behind;
     private SiloStore? _store;
-    private Task _syncing = Task.CompletedTask;
-    private long _unsyncedBytes;
 
     /// <summary>Locks the directory.</summary>
     /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
@@ -36,6 +33,7 @@ internal sealed class StagedStore : IImportTarget
     private StagedStore(string directory, Action<string>? log)
     {
         (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory, log: log));
+        _behind = new WriteBehind(_disk);
         if (Exists(_directory))
         {
             _disk.Dispose();
@@ -123,21 +121,11 @@ internal sealed class StagedStore : IImportTarget
         disk.SyncDirectory(string.Empty);
     }
 
-    /// <summary>Lets the disk work while the store is filled. The system would keep gigabytes in memory, and write them only for the last sync.</summary>
-    /// <exception cref="IOException">An earlier sync has failed.</exception>
-    public void NoteWritten(long bytes)
-    {
-        if ((_unsyncedBytes += bytes) >= WriteBehindBytes && _syncing.IsCompleted)
-        {
-            _syncing.GetAwaiter().GetResult();
-            _unsyncedBytes = 0;
-            _syncing = Task.Factory.StartNew(_disk.SyncAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        }
-    }
+    public void NoteWritten(long bytes) => _behind.NoteWritten(bytes);
 
     public async Task CompleteAsync()
     {
-        await _syncing;
+        await _behind.Syncing;
         CloseStore();
         MoveUp();
     }
@@ -145,7 +133,7 @@ internal sealed class StagedStore : IImportTarget
     public async ValueTask DisposeAsync()
     {
         // A store that is discarded need not have reached the disk.
-        await _syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _behind.Syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Discard();
         _disk.Dispose();
     }

@@ -100,7 +100,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         RequireNoProblems();
         RequireRoom(plan, target);
         IReadOnlyList<StreamTally> tallies = [];
-        await NewStore.FillAsync(target, options, _time, writer =>
+        var excess = await NewStore.FillAsync(target, options, _time, writer =>
         {
             tallies = writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
 
@@ -118,6 +118,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             }
         });
         Tell(tallies, isDryRun: false);
+        excess.ForEach(log.Warn);
         var seconds = _time.GetElapsedTime(begun).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
         log.Tell($"Took over {plan.Streams.Count} streams into {options.StoreLocation} in {seconds} s. The files of nats-server are unchanged");
     }

@@ -43,7 +43,7 @@ public sealed class GenerationTests
         Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
 
         await File.WriteAllBytesAsync(piece, bytes, Cancellation);
-        await server.AdministerAsync(restore);
+        Assert.Matches($@"^Checking \d+ bytes of {oldest}", await server.AdministerAsync(restore));
         Assert.Equal(200, await CountAsync(nats));
 
         Assert.Contains("Name another place", await server.AdministerAsync($"backup --to {place} --stream S --keep 1", 1), StringComparison.Ordinal);

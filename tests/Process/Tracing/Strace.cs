@@ -39,6 +39,13 @@ internal static class Strace
         ]);
     }
 
+    /// <summary>Runs a command of the program, and records some of its calls with their paths.</summary>
+    public static Task<string> RunTracedAsync(string output, string calls, params string[] arguments)
+    {
+        Require();
+        return Programs.RunAsync([Program, "-f", "--seccomp-bpf", "-y", "-s", "4096", "-o", output, "-e", "trace=" + calls, ServerProgram.Path, .. arguments]);
+    }
+
     /// <summary>Runs a command of the program in which the syncs of one file fail.</summary>
     public static Task<(int ExitCode, string Output)> RunWithFailingSyncsOfAsync(string path, params string[] arguments)
     {

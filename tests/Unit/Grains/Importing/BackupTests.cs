@@ -117,7 +117,7 @@ public sealed class BackupTests : IDisposable
         var (reader, batches) = (new BackupReader(new MemoryStream(sent.ToArray())), new List<RecordBatch>());
         while (reader.ReadStored() is (not BackupPart.End and var part, var body))
         {
-            batches.AddRange(part == BackupPart.Messages ? StoredBatches.In(body) : []);
+            batches.AddRange(part == BackupPart.Messages ? StoredBatches.In(body.ToArray()) : []);
         }
 
         Assert.Equal(restored.Select(static batch => batch.Bytes.ToArray()), batches.Select(static batch => batch.Bytes.ToArray()));
