@@ -26,7 +26,8 @@ public sealed partial class ConstantTimeTests
         ["parts of the five seconds that clients wait"] = """
             Arrival.ShortRound ChannelGrain.RestTime ChannelGrain.RestTimeout ChannelTrims.LimitTimeout DirectReads.MirrorTimeout HandoverQueue.Limit
             JetStreamApi.ForwardTimeout JetStreamGateway.StartWait ListExchange.AnnounceTimeout MergedLists.Timeout MoveJob.FirstHold MoveJob.LongestHold
-            NameClaims.AnswerTimeout NameClaims.LongestContest PullQueues.SharesFailureAfter StreamRequests.ListTimeout SuperCluster.Introduction
+            NameClaims.AnswerTimeout NameClaims.LongestContest PullQueues.InfoPatience PullQueues.SharesFailureAfter StreamRequests.ListTimeout
+            SuperCluster.Introduction
             """,
         ["agreed between two servers"] = """
             BackupPins.IdleTimeout BackupPins.LongestLife ChannelGrain.WatchTime ClaimsGrain.Life DirectoryGrain.WatchTime Forwarder.Remembered
