@@ -30,7 +30,10 @@ internal static partial class LogWatch
         "Error from storage provider",
     ];
 
-    /// <summary>The same for a site whose key may have been changed, or that is restored from a backup.</summary>
+    /// <summary>A server that is told one of these has sent wrong bytes, which no fault explains.</summary>
+    private static readonly string[] OfWrongBytes = ["Error Unknown Protocol Operation", "Error Maximum Payload Violation", "Error maximum control line"];
+
+    /// <summary>The same as <see cref="Expected"/> for a site whose key may have been changed, or that is restored from a backup.</summary>
     private static readonly string[] OfOtherKeys = ["lacks the encryption key", "Decryption failed", "Encryption keys differ"];
 
     /// <summary>
@@ -67,7 +70,7 @@ internal static partial class LogWatch
         }
 
         var mayKeysDiffer = server.Site is { FormerKeys.Count: > 0 } or { IsInMaintenance: true } or { Role: SiteRole.Copy };
-        return !Has("\n   at ") && (Array.Exists(Expected, Has) || (mayKeysDiffer && Array.Exists(OfOtherKeys, Has)));
+        return !Has("\n   at ") && !Array.Exists(OfWrongBytes, Has) && (Array.Exists(Expected, Has) || (mayKeysDiffer && Array.Exists(OfOtherKeys, Has)));
 
         bool Has(string piece) => error.Contains(piece, StringComparison.Ordinal);
     }

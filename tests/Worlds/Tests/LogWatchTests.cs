@@ -12,7 +12,10 @@ public sealed class LogWatchTests
     [InlineData("Leafnode Error Unknown Protocol Operation", true)]
     [InlineData("Leafnode Error Maximum Payload Violation", true)]
     [InlineData("Permissions Violation for Publish to \"orders\"", true)]
-    public void ErrorOfALeaf_IsAFinding_UnlessAFaultExplainsIt(string error, bool isFinding)
+    [InlineData("Route Error Stale Connection", false)]
+    [InlineData("Route Error Unknown Protocol Operation", true)]
+    [InlineData("Gateway Error Maximum Payload Violation", true)]
+    public void ErrorOfAPeer_IsAFinding_UnlessAFaultExplainsIt(string error, bool isFinding)
     {
         using var stage = new SimulatedStage(seed: 1, pool: null);
         var world = new World(stage, new WorldOptions(1));
