@@ -98,7 +98,7 @@ internal sealed class BucketLock(IAmazonS3 s3, string bucket, string key, TimePr
     private static string? OwnerOf(GetObjectMetadataResponse? found) => found?.Metadata[OwnerField];
 
     private async Task<bool> IsFreeAsync(GetObjectMetadataResponse found) =>
-        OwnerOf(found) == NoOwner || !(await ReadClockAsync() - found.LastModified?.ToUniversalTime() < LockTime);
+        OwnerOf(found) == NoOwner || !((await ReadClockAsync())?.Ticks - found.LastModified?.ToUniversalTime().Ticks < LockTime.Ticks);
 
     /// <summary>Learns the bucket's time from an object that is written for this. The lock has the bucket's time, and this machine's may be wrong.</summary>
     private async Task<DateTime?> ReadClockAsync()

@@ -29,12 +29,18 @@ internal sealed class DirectoryTarget : IImportTarget
     private Task Syncing => _behind?.Syncing ?? Task.CompletedTask;
 
     /// <exception cref="IOException">The directory is not empty, or the temporary directory exists.</exception>
-    public static DirectoryTarget Create(string directory)
+    public static IImportTarget Create(string directory)
     {
-        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-        if (File.Exists(path) || (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any()))
+        var found = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
+        var (path, isVolume) = (found.FullName, IsVolume(found));
+        if (File.Exists(path) || (found.Exists && found.EnumerateFileSystemInfos().Any(entry => !isVolume || !MayBeInEmptyVolume(entry.Name))))
         {
             throw new IOException($"{path} is not empty. An import or a restore needs an empty directory.");
+        }
+
+        if (isVolume)
+        {
+            return new StagedStore(path);
         }
 
         var staging = path + ".import";
@@ -92,6 +98,12 @@ internal sealed class DirectoryTarget : IImportTarget
             // This must not hide why the store is discarded. The next try names the directory that is left.
         }
     }
+
+    /// <summary>Whether a directory is a mount point or a link. No other can take its place, and one beside it would be on another disk.</summary>
+    private static bool IsVolume(DirectoryInfo directory) => directory.Exists
+        && (directory.LinkTarget is not null || Array.Exists(DriveInfo.GetDrives(), drive => drive.Name == directory.FullName));
+
+    private static bool MayBeInEmptyVolume(string name) => name == "lost+found" || StagedStore.IsLeftOfAttempt(name);
 
     private void CloseStore()
     {

@@ -61,6 +61,9 @@ internal sealed class StagedStore : IImportTarget
     public static bool Exists(string directory) =>
         Directory.Exists(Path.Combine(directory, Filled)) || (Directory.Exists(directory) && Directory.EnumerateFiles(directory, IdentityFiles + "?").Any());
 
+    /// <summary>Whether a name in a directory is one that a failed attempt leaves.</summary>
+    public static bool IsLeftOfAttempt(string name) => name is LockFile or Filling;
+
     /// <summary>Makes a store of the files that <paramref name="write"/> writes and syncs, and returns its disk, which has the directory's lock.</summary>
     /// <exception cref="IOException">The directory cannot be written, is in use, or has a store.</exception>
     public static RealDisk Create(string directory, Action<IDisk> write, Action<string> log)

@@ -63,6 +63,35 @@ public sealed class BackupTests
         Assert.Equal((1, "bayou restore: The file is not a backup of Bayou.\n"), (restored.ExitCode, restored.Output));
     }
 
+    /// <summary>A link stands for a mount point, which only root could make.</summary>
+    [Fact]
+    public async Task Restore_fills_a_volume_in_place_also_after_a_failed_try()
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, cut, volume, link) = (directory.File("backup"), directory.File("cut"), directory.File("volume"), directory.File("link"));
+        await using (var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("lost"), Flags = ["-js"] }))
+        {
+            await using var nats = await NatsConnection.ConnectAsync(server.Port);
+            await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+            await nats.RequestAsync("S", "message"u8);
+            await server.AdministerAsync($"backup {file}");
+        }
+
+        Directory.CreateDirectory(volume);
+        Directory.CreateSymbolicLink(link, volume);
+        var saved = await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken);
+        await File.WriteAllBytesAsync(cut, saved[..^1], TestContext.Current.CancellationToken);
+        Assert.Contains("is not complete", (await RestoreAsync(cut, link, "-js")).Output, StringComparison.Ordinal);
+
+        Directory.CreateDirectory(Path.Combine(volume, "lost+found"));
+        var restored = await RestoreAsync(file, link, "-js");
+        Assert.True(restored.ExitCode == 0, restored.Output);
+        Assert.Contains("is not empty", (await RestoreAsync(file, link, "-js")).Output, StringComparison.Ordinal);
+
+        await using var again = await ServerProcess.StartAsync(new ServerLaunch { Directory = volume, Flags = ["-js"] });
+        Assert.Contains("message", await again.AdministerAsync("stream messages S"), StringComparison.Ordinal);
+    }
+
     private static void WorkInTens(TestKit.Stan.Wire.SubscriptionRequest request) => (request.DurableName, request.MaxInFlight) = ("work", 10);
 
     private static Task<(int ExitCode, string Output)> RestoreAsync(string file, string target, params string[] flags) =>
