@@ -23,7 +23,19 @@ public sealed class ConfirmedMembership(IMembershipTable table, DeathWatch death
 
     public Task<MembershipTableData> ReadRow(SiloAddress key) => table.ReadRowAsync(key, CancellationToken.None);
 
-    public Task<MembershipTableData> ReadAll() => table.ReadAllAsync(CancellationToken.None);
+    /// <summary>Writes a death that is overdue before it answers.</summary>
+    public async Task<MembershipTableData> ReadAll()
+    {
+        var read = await table.ReadAllAsync(CancellationToken.None);
+        if (read.Members.FirstOrDefault(row => row.Item1.Status != SiloStatus.Dead && deaths.IsOverdue(row.Item1.SiloAddress)) is not var (entry, etag))
+        {
+            return read;
+        }
+
+        entry.Status = SiloStatus.Dead;
+        await table.UpdateRowAsync(entry, etag, read.Version.Next(), CancellationToken.None);
+        return await table.ReadAllAsync(CancellationToken.None);
+    }
 
     public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => table.InsertRowAsync(entry, tableVersion, CancellationToken.None);
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -16,13 +17,23 @@ public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeP
 
     /// <summary>Silos whose processes are known to have ended, kept until the membership lists them as dead.</summary>
     private readonly ConcurrentDictionary<SiloAddress, bool> _ended = new();
-    private HashSet<SiloAddress> _accused = [];
+
+    /// <summary>Silos that Orleans is asked to declare dead, each with the timestamp since which a majority is there for that. Replaced as a whole.</summary>
+    private volatile Dictionary<SiloAddress, long> _accused = [];
+    private Task _refreshing = Task.CompletedTask;
 
     /// <summary>The address of this process's silo, set before it joins.</summary>
     public SiloAddress? Own { get; set; }
 
     /// <summary>Whether a silo of that address and name may be declared dead. Any thread.</summary>
     public bool Confirms(SiloAddress address, string name) => _ended.ContainsKey(address) || name == host.Name || host.HasGivenUp(name);
+
+    /// <summary>
+    /// Whether Orleans should have declared a silo dead by now. While the table cannot be written, its pauses between tries grow to a minute, and no silo can
+    /// join until the next try. So <see cref="ConfirmedMembership"/> writes such a death itself. Any thread.
+    /// </summary>
+    public bool IsOverdue(SiloAddress address) =>
+        _accused.TryGetValue(address, out var since) && time.GetElapsedTime(since) > CallTimes.Of(time).StepTimeout;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -58,10 +69,11 @@ public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeP
             return;
         }
 
-        var dead = Living(membership).Where(member => !member.SiloAddress.Equals(Own) && Confirms(member.SiloAddress, member.Name)).ToList();
-        foreach (var member in dead.Where(_ => host.ReachesMajority))
+        var dead = Living(membership)
+            .Where(member => host.ReachesMajority && !member.SiloAddress.Equals(Own) && Confirms(member.SiloAddress, member.Name)).ToList();
+        foreach (var member in dead)
         {
-            if (!_accused.Contains(member.SiloAddress) && !_ended.ContainsKey(member.SiloAddress) && member.Name != host.Name)
+            if (!_accused.ContainsKey(member.SiloAddress) && !_ended.ContainsKey(member.SiloAddress) && member.Name != host.Name)
             {
                 LogSilent(member.Name);
             }
@@ -69,7 +81,14 @@ public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeP
             membership.TryKill(member.SiloAddress).Ignore();
         }
 
-        _accused = [.. dead.Select(static member => member.SiloAddress)];
+        _accused = dead.ToDictionary(static member => member.SiloAddress, member => _accused.GetValueOrDefault(member.SiloAddress, time.GetTimestamp()));
+        if (_refreshing.IsCompleted && dead.Exists(member => IsOverdue(member.SiloAddress)))
+        {
+            // After a failure the death is still overdue at the next look.
+            _refreshing = membership.Refresh().AsTask();
+            _refreshing.Ignore();
+        }
+
         foreach (var address in _ended.Keys.Where(address => membership.CurrentSnapshot.GetSiloStatus(address) is SiloStatus.Dead or SiloStatus.None))
         {
             _ended.TryRemove(address, out _);
