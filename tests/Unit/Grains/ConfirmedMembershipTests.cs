@@ -1,9 +1,11 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Reflection;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
 using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Grains;
@@ -27,9 +29,59 @@ public sealed class ConfirmedMembershipTests
         Assert.Equal(isTaken, await table.UpdateRow(entry, etag: "1", new TableVersion(2, "1")));
     }
 
+    [Fact]
+    public async Task Death_ThatOrleansPutsOff_IsWrittenAllTheSame()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (time, silo) = (new FakeTimeProvider(), new CurrentSilo());
+        using var deaths = new DeathWatch(fixture.Host, silo, time, NullLogger<DeathWatch>.Instance);
+        var rows = DispatchProxy.Create<IMembershipTable, OneRowTable>();
+        var earlier = ((OneRowTable)rows).Entry;
+        earlier.SiloName = fixture.Host.Name;
+        silo.Membership = new PausingOrleans(new ConfirmedMembership(rows, deaths, fixture.Host), earlier);
+
+        await deaths.StartAsync(TestContext.Current.CancellationToken);
+        var (begun, written) = (time.GetTimestamp(), ((OneRowTable)rows).Written.Task);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        while (!written.IsCompleted)
+        {
+            // The watch runs on the pool, and sets its next timer only after a look.
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            await Task.Delay(1, timeout.Token);
+        }
+
+        Assert.Equal(SiloStatus.Dead, await written);
+        Assert.True(time.GetElapsedTime(begun) > TimeSpan.FromSeconds(2), "Orleans, which also tells the others, must get its turn first.");
+    }
+
+    /// <summary>Has one active silo, and reports the status that is written for it.</summary>
+    public class OneRowTable : DispatchProxy
+    {
+        public MembershipEntry Entry { get; } = new() { SiloAddress = SiloAddress.New(IPAddress.Loopback, 1, 1), Status = SiloStatus.Active };
+
+        public TaskCompletionSource<SiloStatus> Written { get; } = new();
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => args is [MembershipEntry changed, ..]
+            ? Task.FromResult(Written.TrySetResult(changed.Status))
+            : Task.FromResult(new MembershipTableData(Tuple.Create(Entry, "1"), new TableVersion(1, "1")));
+    }
+
     /// <summary>Takes every change.</summary>
     public class WillingTable : DispatchProxy
     {
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => Task.FromResult(true);
+    }
+
+    /// <summary>Orleans in the pause after many failures: it queues a death, and writes none.</summary>
+    private sealed class PausingOrleans(ConfirmedMembership table, MembershipEntry member) : IClusterMembershipService
+    {
+        public ClusterMembershipSnapshot CurrentSnapshot => new(
+            ImmutableDictionary<SiloAddress, ClusterMember>.Empty.Add(member.SiloAddress, new(member.SiloAddress, member.Status, member.SiloName)), new(1));
+
+        public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => throw new NotSupportedException();
+
+        public async ValueTask Refresh(MembershipVersion minimumVersion = default, CancellationToken cancellationToken = default) => await table.ReadAll();
+
+        public Task<bool> TryKill(SiloAddress siloAddress) => Task.FromResult(true);
     }
 }
