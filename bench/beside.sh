@@ -3,7 +3,7 @@
 #
 #   bench/beside.sh NEW OLD LOAD [set-up...]   two published bayous and bayou-load; set-ups are one, three, leaf and regions
 #
-# A process keeps the speed that its first seconds gave it, so each of the PAIRS (7) has fresh servers, which take short turns.
+# Results differ from one start of the servers to the next, so each of the PAIRS (7) has fresh ones, which take short turns.
 # A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls, and the regular
 # expression in ONLY picks scenarios.
 set -euo pipefail
