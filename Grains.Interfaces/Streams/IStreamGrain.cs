@@ -289,4 +289,15 @@ public sealed record StoredMessage(
 
 /// <summary>Selects the messages to purge: those of a subject, or all; and of these, those below a sequence, or all but the newest.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamPurge")]
-public sealed record StreamPurge([property: Id(0)] string? Subject = null, [property: Id(1)] ulong Before = 0, [property: Id(2)] ulong Keep = 0);
+public sealed record StreamPurge([property: Id(0)] string? Subject = null, [property: Id(1)] ulong Before = 0, [property: Id(2)] ulong Keep = 0)
+{
+    /// <summary>
+    /// More subjects that are purged by the same entry of the log, since each request waits for a sync of its own. Consumers take these messages as deleted.
+    /// An older leader leaves them where they are.
+    /// </summary>
+    [Id(3)] public SubjectPurge[]? Others { get; init; }
+}
+
+/// <summary>Selects the messages of a subject below a sequence.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.SubjectPurge")]
+public sealed record SubjectPurge([property: Id(0)] string Subject, [property: Id(1)] ulong Before);

@@ -74,7 +74,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     {
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
-        var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep), next);
+        var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep) + PurgeOthers(stream, purge), next);
         await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : channel.CommitTimeout);
         var purgedTo = await channel.QueryStreamAsync(stream => stream.Subjects.TryFindNext(filter, 0, out var left) ? left - 1 : channel.LastSequence);
         await deliveries.ConsumersOf(channel.Group)!.PassPurgedAsync(purge.Subject ?? ChannelPattern.All, purgedTo);
@@ -262,6 +262,17 @@ public sealed partial class ChannelGrain : IStreamGrain
             RequireTime(arrived, timeLeft);
             return change(channel);
         });
+    }
+
+    private static ulong PurgeOthers(StreamTail stream, StreamPurge purge)
+    {
+        var count = 0UL;
+        foreach (var (subject, before) in purge.Others ?? [])
+        {
+            count += stream.Purge(new SubjectFilter(Encoding.UTF8.GetBytes(subject)), before, keep: 0);
+        }
+
+        return count;
     }
 
     /// <summary>Runs a request that is meant for one group only, or with 0 for any; null if the channel has another.</summary>

@@ -57,6 +57,14 @@ public class MqttServer : RunningServer
         await client.ConnectAsync();
         return client;
     }
+
+    /// <summary>The value in the one line of the metrics that has a text.</summary>
+    public async Task<double> ReadMetricAsync(string text)
+    {
+        using var http = new HttpClient();
+        var lines = (await http.GetStringAsync(new Uri((await GetAsync()).Monitoring, "/metrics"))).Split('\n');
+        return double.Parse(lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal)).Split(' ')[1]);
+    }
 }
 
 /// <summary>The server of most tests. Clients without credentials are in the account HOME.</summary>

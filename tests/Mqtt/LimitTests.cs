@@ -15,7 +15,7 @@ public sealed class LimitTests(SharedServer server)
         using var client = await ConnectAsync(await server.GetPortAsync(), 5);
         Assert.Equal([.. new byte[20], 0x97], await client.SubscribeAsync([.. Enumerable.Range(0, 21).Select(number => ($"{topic}/{number}", 0))]));
         await (await server.GetAsync()).WaitForLogAsync($"MQTT subscription to \"{topic}/20\" is refused");
-        Assert.Equal(1, await ReadMetricAsync("mqtt.max_subscriptions"));
+        Assert.Equal(1, await server.ReadMetricAsync("mqtt.max_subscriptions"));
     }
 
     [Fact]
@@ -34,14 +34,14 @@ public sealed class LimitTests(SharedServer server)
         using var refused = await ConnectAsync(small.Port, late);
         Assert.Equal([1, 0x97], await refused.SubscribeAsync([("other", 1), (Filter, 1)]));
         Assert.Equal(0x11, await refused.UnsubscribeAsync(Filter));
-        Assert.Equal(1, await ReadMetricAsync("mqtt.max_share_members", small));
+        Assert.Equal(1, await small.ReadMetricAsync("mqtt.max_share_members"));
         await leaving.DisconnectAsync();
         await Eventually.HoldsAsync(async () => await refused.SubscribeAsync(Filter, 1) == 1);
 
-        var refusals = await ReadMetricAsync("mqtt.max_share_members", small);
+        var refusals = await small.ReadMetricAsync("mqtt.max_share_members");
         using var suspended = await ConnectAsync(small.Port, passing);
         using var back = await ConnectAsync(small.Port, lasting);
-        Assert.Equal(refusals + 1, await ReadMetricAsync("mqtt.max_share_members", small));
+        Assert.Equal(refusals + 1, await small.ReadMetricAsync("mqtt.max_share_members"));
         Assert.Equal(0, await refused.UnsubscribeAsync(Filter));
         await refused.PublishAsync("jobs", "job");
         Assert.Equal("job", await back.TakeAsync());
@@ -61,7 +61,7 @@ public sealed class LimitTests(SharedServer server)
     {
         using var client = await ConnectAsync(await server.GetPortAsync(), 5);
         Assert.Equal(reason, await client.SubscribeAsync(string.Join('/', Enumerable.Repeat("level", levels))));
-        Assert.True(reason == 0 || await ReadMetricAsync("mqtt.filter_levels") > 0);
+        Assert.True(reason == 0 || await server.ReadMetricAsync("mqtt.filter_levels") > 0);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class LimitTests(SharedServer server)
         using var client = await ConnectAsync(await server.GetPortAsync(), 5);
         var filters = Enumerable.Range(0, 4).Select(static number => (string.Join('/', Enumerable.Repeat($"level{number}", 64)), 0));
         Assert.Equal([0, 0, 0, 0x97], await client.SubscribeAsync([.. filters]));
-        Assert.Equal(1, await ReadMetricAsync("mqtt.session_levels"));
+        Assert.Equal(1, await server.ReadMetricAsync("mqtt.session_levels"));
     }
 
     [Fact, Trait("Stage", "long")]
@@ -85,7 +85,7 @@ public sealed class LimitTests(SharedServer server)
 
         Assert.Equal(0x97, await client.SubscribeAsync("a"));
         Assert.Equal(0, await client.SubscribeAsync("0".PadRight(2048, 'x')));
-        Assert.Equal(1, await ReadMetricAsync("mqtt.session_bytes", plain));
+        Assert.Equal(1, await plain.ReadMetricAsync("mqtt.session_bytes"));
     }
 
     [Fact, Trait("Stage", "long")]
@@ -95,14 +95,14 @@ public sealed class LimitTests(SharedServer server)
         var (known, clean) = (Hello.Lasting(5), new Hello(5));
         using var first = await ConnectAsync(await small.GetPortAsync(), known);
         await first.DisconnectAsync();
-        await Eventually.HoldsAsync(async () => await ReadMetricAsync("bayou_mqtt_sessions_away", small) == 1);
+        await Eventually.HoldsAsync(async () => await small.ReadMetricAsync("bayou_mqtt_sessions_away") == 1);
 
         using var refused = await ConnectAsync(small.Port, Hello.Lasting(5), code: 0x97);
         using var passing = await ConnectAsync(small.Port, clean);
         using var changed = await ConnectAsync(small.Port, Hello.Lasting() with { Id = clean.Id }, code: 3);
         using var second = await ConnectAsync(small.Port, known);
         Assert.True(second.HasSession);
-        Assert.Equal(2, await ReadMetricAsync("mqtt.max_sessions", small));
+        Assert.Equal(2, await small.ReadMetricAsync("mqtt.max_sessions"));
         await (await small.GetAsync()).WaitForLogAsync("as mqtt.max_sessions allows");
     }
 
@@ -113,7 +113,7 @@ public sealed class LimitTests(SharedServer server)
         using var device = await ConnectAsync(await small.GetPortAsync(), Hello.Lasting());
         await device.SubscribeAsync("a", 1);
         await device.DisconnectAsync();
-        await Eventually.HoldsAsync(async () => await ReadMetricAsync("bayou_mqtt_sessions_away", small) == 1);
+        await Eventually.HoldsAsync(async () => await small.ReadMetricAsync("bayou_mqtt_sessions_away") == 1);
         await using var nats = await small.ConnectNatsAsync();
         await nats.CreateJetStreamContext().PurgeStreamAsync("$MQTT_sessions", new());
 
@@ -208,10 +208,10 @@ public sealed class LimitTests(SharedServer server)
         await (await server.GetAsync()).WaitForLogAsync($"\"{hello.Id}\" in account FULL has more than 5000 messages waiting: dropped the oldest 501");
 
         // The gauges include the clients of other tests.
-        Assert.Equal(1, await ReadMetricAsync("mqtt.max_waiting"));
-        Assert.InRange(await ReadMetricAsync("bayou_mqtt_messages_stored"), 4500, double.MaxValue);
-        Assert.InRange(await ReadMetricAsync("bayou_mqtt_sessions_away"), 1, double.MaxValue);
-        Assert.InRange(await ReadMetricAsync("bayou_mqtt_connections"), 1, double.MaxValue);
+        Assert.Equal(1, await server.ReadMetricAsync("mqtt.max_waiting"));
+        Assert.InRange(await server.ReadMetricAsync("bayou_mqtt_messages_stored"), 4500, double.MaxValue);
+        Assert.InRange(await server.ReadMetricAsync("bayou_mqtt_sessions_away"), 1, double.MaxValue);
+        Assert.InRange(await server.ReadMetricAsync("bayou_mqtt_connections"), 1, double.MaxValue);
         using var second = await ConnectAsync(server.Port, hello);
         Assert.Equal("502", await second.TakeAsync());
     }
@@ -256,13 +256,5 @@ public sealed class LimitTests(SharedServer server)
         {
             await publisher.ExpectAckAsync(PubAck, number);
         }
-    }
-
-    /// <summary>The value in the one line of the metrics that has a text.</summary>
-    private async Task<double> ReadMetricAsync(string text, MqttServer? other = null)
-    {
-        using var http = new HttpClient();
-        var lines = (await http.GetStringAsync(new Uri((await (other ?? server).GetAsync()).Monitoring, "/metrics"))).Split('\n');
-        return double.Parse(lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal)).Split(' ')[1]);
     }
 }

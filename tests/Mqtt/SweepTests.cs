@@ -9,11 +9,12 @@ namespace Bayou.MqttTests;
 [Trait("Stage", "extended")]
 public sealed class SweepTests
 {
-    /// <summary>At 256 subjects in a sweep, this would take more than three minutes.</summary>
+    /// <summary>With a sync for each topic, the log would shrink much more slowly than it can grow.</summary>
     [Fact]
     public async Task Messages_of_many_topics_leave_the_log_behind_one_that_waits()
     {
         const int Count = 20_000;
+        const string Syncs = "bayou_storage_journal_syncs_total";
         await using var server = new MqttServer();
         var hello = Hello.Lasting();
         using var first = await ConnectAsync(await server.GetPortAsync(), hello);
@@ -26,8 +27,10 @@ public sealed class SweepTests
             await publisher.ExpectAckAsync(PubAck, id);
         }
 
+        var syncs = await server.ReadMetricAsync(Syncs);
         await using var nats = await server.ConnectNatsAsync();
         await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 1);
+        Assert.InRange(await server.ReadMetricAsync(Syncs) - syncs, 0, Count / 20);
         using var second = await ConnectAsync(server.Port, hello);
         Assert.Equal("open", await second.TakeAsync());
     }

@@ -23,7 +23,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Sweeps in a row in which a connected client must have acknowledged nothing before its messages are dropped.</summary>
     private const int StuckSweeps = 12;
 
-    /// <summary>Subjects that are purged at the same time, while an old message keeps the log from being cut at its beginning.</summary>
+    /// <summary>Subjects that one request purges, while an old message keeps the log from being cut at its beginning.</summary>
     private const int PurgesAtOnce = 256;
 
     /// <summary>Sweeps between two comparisons of the number of sessions with that in their stream.</summary>
@@ -268,7 +268,8 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 return false;
             }
 
-            await Task.WhenAll(page.Select(subject => stores.Log.Stream.PurgeAsync(new StreamPurge(subject.Name, Before: subject.Floor + 1))));
+            var purges = Array.ConvertAll(page, static subject => new SubjectPurge(subject.Name, subject.Floor + 1));
+            await stores.Log.Stream.PurgeAsync(new StreamPurge(purges[0].Subject, purges[0].Before) { Others = purges[1..] });
             Array.ForEach(page, subject => _purged[subject.Name] = subject.Floor);
         }
 
