@@ -36,7 +36,11 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         {
             var answer = route.Append(batch);
             route.Run();
-            return await answer;
+            var result = await answer;
+
+            // The answer comes on the replica's worker, and the caller's next steps must not hold that up.
+            await Task.Yield();
+            return result;
         }
         catch (Exception exception)
         {

@@ -76,9 +76,20 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     bool IChannelView.RemovesAcknowledged => RemovesAcknowledged;
 
     /// <summary>
-    /// Queues a batch after checking it, for <see cref="Run"/> to propose; completed when it is durable on a quorum and applied.
+    /// Queues a batch after checking it, for <see cref="Run"/> to propose; completed when it is durable on a quorum and applied. The caller continues on the
+    /// worker, which may be on the journal's thread, so it must only pass the answer on.
     /// </summary>
     public Task<PublishResult> Enqueue(BatchBytes batch) => Enqueue(batch, isFromHere: false);
+
+    /// <summary>Appends a batch for a caller that has more to do afterwards, and so must not continue on the worker.</summary>
+    public async Task<PublishResult> AppendAsync(BatchBytes batch)
+    {
+        var applied = Enqueue(batch);
+        Run();
+        var result = await applied;
+        await Task.Yield();
+        return result;
+    }
 
     /// <summary>Queues a batch. The checksums of a batch that this process has just built are not verified again.</summary>
     private Task<PublishResult> Enqueue(BatchBytes batch, bool isFromHere)

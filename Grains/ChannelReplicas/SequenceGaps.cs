@@ -53,9 +53,7 @@ internal sealed class SequenceGaps(ChannelReplica channel, ReplicaServices servi
                 builder.AddSkipped();
             }
 
-            var answer = channel.Enqueue(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
-            channel.Run();
-            if (await answer is { Error: null } given)
+            if (await channel.AppendAsync(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0))) is { Error: null } given)
             {
                 first = first == 0 ? given.FirstSequence : first;
                 rest -= count;

@@ -41,9 +41,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
             StreamCopy.Add(builder, message, withId: deduplicates);
         }
 
-        var appended = Channel.Enqueue(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
-        Channel.Run();
-        var result = await appended;
+        var result = await Channel.AppendAsync(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
         return result.Error is { } error ? throw new InvalidOperationException(error) : result.Verdicts ?? [];
     }
 }

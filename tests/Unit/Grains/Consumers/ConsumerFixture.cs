@@ -124,9 +124,7 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
             batch.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], [], [], "message"u8));
         }
 
-        var published = Channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
-        Channel.Run();
-        Assert.Null((await published).Error);
+        Assert.Null((await Channel.AppendAsync(new BatchBytes(batch.Build(0, 0)))).Error);
 
         // The publisher is answered a moment before the others can see the messages: in the same turn of the worker.
         await Channel.Replica.QueryAsync(static () => true);
@@ -135,9 +133,7 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
     async Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch)
     {
         var target = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
-        var published = target.Enqueue(batch);
-        target.Run();
-        return await published;
+        return await target.AppendAsync(batch);
     }
 
     async Task IPublishPort.DeleteAsync(ChannelName channel, ulong sequence, long timestamp)

@@ -124,12 +124,8 @@ public sealed class DeadLettersTests : IAsyncDisposable, IPublishPort
         batch.Add(NewRecord.Of([], [], "2"u8, [], "second"u8));
         batch.Add(NewRecord.Of([], [], "3"u8, [], "third"u8, isEncrypted: true));
         batch.AddSkipped();
-        var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
-        channel.Run();
-        Assert.Null((await published).Error);
+        Assert.Null((await channel.AppendAsync(new BatchBytes(batch.Build(0, 0)))).Error);
 
-        // The answer comes on the store's own thread, which must not be blocked.
-        await Task.Yield();
         var subscription = new SubscriptionSnapshot(durable, queue, new ClientId("me"), 0, 0, [], new Dictionary<ulong, uint>(), []);
         return new DeadLetters(new SubscriptionId(channel.Group, 7), subscription, channel, this, _host.Services, NullLogger.Instance);
     }

@@ -92,9 +92,7 @@ public sealed class DeliveriesTests : IAsyncDisposable
             batch.Add(NewRecord.Of([], [], [], [], "message"u8));
         }
 
-        var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
-        channel.Run();
-        Assert.Null((await published).Error);
+        Assert.Null((await channel.AppendAsync(new BatchBytes(batch.Build(0, 0)))).Error);
 
         var welcome = await new SubscriptionChanges(channel, _deliveries, replaceDurable: false, _time).SubscribeAsync(new SubscribeRequest
         {

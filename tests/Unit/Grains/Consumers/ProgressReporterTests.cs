@@ -98,9 +98,7 @@ public sealed class ProgressReporterTests : IAsyncDisposable
             batch.Add(NewRecord.Of([], [], [], [], "message"u8));
         }
 
-        var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
-        channel.Run();
-        Assert.Null((await published).Error);
+        Assert.Null((await channel.AppendAsync(new BatchBytes(batch.Build(0, 0)))).Error);
 
         // The publisher is answered a moment before the others can see the messages: in the same turn of the worker.
         await channel.Replica.QueryAsync(static () => true);

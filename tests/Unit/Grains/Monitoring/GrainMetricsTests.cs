@@ -53,9 +53,7 @@ public sealed class GrainMetricsTests : IAsyncDisposable
         var batch = new RecordBatchBuilder(RecordEncryption.None);
         batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
         batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
-        var published = channel.Enqueue(new BatchBytes(batch.Build(producerId: 1, batchNumber: 1)));
-        channel.Run();
-        await published.WaitAsync(TimeSpan.FromSeconds(60), cancellation);
+        await channel.AppendAsync(new BatchBytes(batch.Build(producerId: 1, batchNumber: 1))).WaitAsync(TimeSpan.FromSeconds(60), cancellation);
 
         // Positions are made public behind the answer; a query comes after both.
         var bytes = (long)await channel.QueryAsync(machine => machine.Bytes);
