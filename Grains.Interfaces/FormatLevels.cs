@@ -72,7 +72,7 @@ public static class FormatLevels
     /// <summary>Dead letters that stay until the message that was sent again is finished.</summary>
     public const int ResentLetters = 5;
 
-    /// <summary>Changes of a stream's settings that name its group. An older server would apply them to any stream of that name.</summary>
+    /// <summary>Updates of streams that name their group, or come from a loader. An older server would apply them to any stream of that name.</summary>
     public const int UpdatesByGroup = 5;
 
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>

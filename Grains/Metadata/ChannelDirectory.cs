@@ -102,6 +102,13 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
             return MetadataResult.Refused(StreamOutcome.NotFound, stream.Name);
         }
 
+        // Another loader has opened the stream, or this one has and repeats its call. Clients may have changed it since.
+        if (command.ByLoader && placement.Stream?.Allows(StreamUse.Load) == false)
+        {
+            var closes = StreamCodec.ToSettings(stream, channel, placement.Wanted).Allows(StreamUse.Load);
+            return closes ? MetadataResult.Refused(StreamOutcome.Changed, stream.Name) : MetadataResult.Of(placement.Group);
+        }
+
         if (WhoHas(stream) is { } other)
         {
             return MetadataResult.Refused(StreamOutcome.SubjectsTaken, other);

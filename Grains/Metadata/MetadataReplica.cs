@@ -152,7 +152,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     /// Changes a stream's settings, including its number of replicas. Needs <see cref="FormatLevels.Resizing"/>. The leading silo keeps its replica.
     /// A group other than 0 needs <see cref="FormatLevels.UpdatesByGroup"/>, and spares any other stream of that name.
     /// </summary>
-    internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader, ulong group = 0) =>
+    internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader, ulong group = 0, bool byLoader = false) =>
         ProposeAsync(new MetadataCommand
         {
             UpdateStream = new UpdateStream
@@ -161,6 +161,7 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
                 Replicas = stream.Replicas,
                 Leader = leader.Value,
                 Group = group,
+                ByLoader = byLoader,
                 Absent = { Avoided() },
             },
         });

@@ -171,7 +171,9 @@ public sealed partial class ReplicaHost
 
         var peers = _services.Peers.Current;
         var leader = _channels.Find(placement.Group)?.LeaderName is { } name ? peers.NumberOf(name) : SiloNumber.None;
-        return await Metadata.ResizeStreamAsync(stream, leader, Level >= FormatLevels.UpdatesByGroup ? placement.Group.Value : 0);
+        return Level >= FormatLevels.UpdatesByGroup
+            ? await Metadata.ResizeStreamAsync(stream, leader, placement.Group.Value, byLoader: loader > 0)
+            : await Metadata.ResizeStreamAsync(stream, leader);
     }
 
     private MetadataResult Note(string channel, StorageQuota? quota, MetadataResult result)

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
 
-/// <summary>A loader's change of the settings, while the name of its stream passes to another one.</summary>
+/// <summary>A loader's change of the settings, while its stream is opened or its name passes to another one.</summary>
 public sealed class LoaderUpdateTests
 {
     [Fact]
@@ -29,5 +29,21 @@ public sealed class LoaderUpdateTests
         var next = (await created).Group;
         Assert.Equal(StreamOutcome.NotFound, (await updated).StreamOutcome);
         Assert.Equal(0, await host.Metadata.QueryAsync(machine => machine.Find(next)!.Stream!.MaxMessages));
+    }
+
+    [Theory]
+    [InlineData(true, StreamOutcome.Changed)]
+    [InlineData(false, StreamOutcome.Done)]
+    public async Task UpdateThatAnotherLoaderOvertakes_LeavesTheOpenStreamAsItIs(bool closes, StreamOutcome outcome)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (host, stream) = (fixture.Host, new StreamSettings { Name = "T", Channel = "*T", Subjects = ["t"], Replicas = 1 });
+        var group = (await host.CreateStreamAsync(stream.ForMove())).Group;
+        Assert.Equal(StreamOutcome.Done, (await host.UpdateStreamAsync(stream, group.Value)).StreamOutcome);
+        Assert.Equal(StreamOutcome.Done, (await host.UpdateStreamAsync(stream with { MaxMessages = 7 })).StreamOutcome);
+
+        Assert.Equal(outcome, (await host.UpdateStreamAsync(closes ? stream.ForMove() : stream, group.Value)).StreamOutcome);
+        var found = await host.Metadata.QueryAsync(machine => machine.Find(group)!.Stream!);
+        Assert.Equal((StreamPhase.Open, 7), (found.Phase, found.MaxMessages));
     }
 }
