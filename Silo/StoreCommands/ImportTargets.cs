@@ -12,6 +12,6 @@ internal static class ImportTargets
     {
         StoreKind.Memory => throw new IOException("An import or a restore needs a store on disk or in PostgreSQL, not in memory."),
         StoreKind.Sql => await DatabaseTarget.CreateAsync(options),
-        _ => DirectoryTarget.Create(options.Streaming.Directory),
+        _ => StagedStore.InEmptyDirectory(options.Streaming.Directory),
     };
 }

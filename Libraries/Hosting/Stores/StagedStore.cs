@@ -5,7 +5,7 @@ using Bayou.Storage.Disk;
 namespace Bayou.Hosting.Stores;
 
 /// <summary>
-/// A new store in a directory that has other files, and may be a volume of its own, so that it cannot be renamed as a whole. The store is filled in a folder
+/// A new store. Its directory may have other files or be a volume of its own, so that it cannot be renamed as a whole. The store is filled in a folder
 /// within. One rename marks it as complete, and then its files move up; a start after a crash moves the rest. Until that rename a crash leaves only a folder
 /// that the next attempt removes.
 /// </summary>
@@ -15,6 +15,9 @@ internal sealed class StagedStore : IImportTarget
     private const string Filled = "import.complete";
     private const string LockFile = "LOCK";
 
+    /// <summary>Stands in for the lock on a file system that other machines see.</summary>
+    private const string OwnerFile = "OWNER";
+
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     private const string IdentityFiles = "IDENT.";
 
@@ -22,6 +25,9 @@ internal sealed class StagedStore : IImportTarget
     private readonly RealDisk _disk;
     private readonly WriteBehind _behind;
     private SiloStore? _store;
+
+    /// <summary>A store that is not completed takes these along, so that its directory is as it was.</summary>
+    private (bool Lock, bool Directory) _removes;
 
     /// <summary>Locks the directory.</summary>
     /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
@@ -61,8 +67,20 @@ internal sealed class StagedStore : IImportTarget
     public static bool Exists(string directory) =>
         Directory.Exists(Path.Combine(directory, Filled)) || (Directory.Exists(directory) && Directory.EnumerateFiles(directory, IdentityFiles + "?").Any());
 
-    /// <summary>Whether a name in a directory is one that a failed attempt leaves.</summary>
-    public static bool IsLeftOfAttempt(string name) => name is LockFile or Filling;
+    /// <summary>Locks a directory that is missing or empty, but for what a new volume has and what a crashed attempt leaves.</summary>
+    /// <exception cref="IOException">The directory is not empty, or is in use.</exception>
+    public static StagedStore InEmptyDirectory(string directory)
+    {
+        var found = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
+        var exists = found.Exists;
+        var hasFiles = exists && found.EnumerateFileSystemInfos().Any(static entry => entry.Name is not (LockFile or OwnerFile or Filling or "lost+found"));
+        if (hasFiles || File.Exists(found.FullName))
+        {
+            throw new IOException($"{found.FullName} is not empty. An import or a restore needs an empty directory.");
+        }
+
+        return new StagedStore(found.FullName) { _removes = (true, !exists) };
+    }
 
     /// <summary>Makes a store of the files that <paramref name="write"/> writes and syncs, and returns its disk, which has the directory's lock.</summary>
     /// <exception cref="IOException">The directory cannot be written, is in use, or has a store.</exception>
@@ -101,7 +119,7 @@ internal sealed class StagedStore : IImportTarget
             return;
         }
 
-        var entries = filled.GetFileSystemInfos().Where(static entry => entry.Name != LockFile);
+        var entries = filled.GetFileSystemInfos().Where(static entry => entry.Name is not (LockFile or OwnerFile));
         foreach (var step in entries.GroupBy(static entry => entry.Name.StartsWith(IdentityFiles, StringComparison.Ordinal)).OrderBy(static step => step.Key))
         {
             foreach (var entry in step)
@@ -130,6 +148,7 @@ internal sealed class StagedStore : IImportTarget
     {
         await _behind.Syncing;
         CloseStore();
+        _removes = default;
         MoveUp();
     }
 
@@ -137,8 +156,29 @@ internal sealed class StagedStore : IImportTarget
     {
         // A store that is discarded need not have reached the disk.
         await _behind.Syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Discard();
-        _disk.Dispose();
+        try
+        {
+            using (_disk)
+            {
+                Discard();
+
+                // Deleted while it is held, so that it is no other process's lock yet.
+                if (_removes.Lock)
+                {
+                    File.Delete(Path.Combine(_directory, OwnerFile));
+                    File.Delete(Path.Combine(_directory, LockFile));
+                }
+            }
+
+            if (_removes.Directory)
+            {
+                Directory.Delete(_directory);
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // This must not hide why the store is discarded. The next attempt removes what is left.
+        }
     }
 
     /// <summary>Removes what has been written of a store that is not complete.</summary>

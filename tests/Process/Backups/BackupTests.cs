@@ -83,6 +83,15 @@ public sealed class BackupTests
         await File.WriteAllBytesAsync(cut, saved[..^1], TestContext.Current.CancellationToken);
         Assert.Contains("is not complete", (await RestoreAsync(cut, link, "-js")).Output, StringComparison.Ordinal);
 
+        // The rest of this file is a hole, which takes no room.
+        using (var huge = File.OpenWrite(cut))
+        {
+            huge.SetLength(new DriveInfo(volume).AvailableFreeSpace * 2);
+        }
+
+        Assert.Contains("The new store needs about", (await RestoreAsync(cut, link, "-js")).Output, StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(volume));
+
         Directory.CreateDirectory(Path.Combine(volume, "lost+found"));
         var restored = await RestoreAsync(file, link, "-js");
         Assert.True(restored.ExitCode == 0, restored.Output);
