@@ -37,6 +37,9 @@ public sealed class RequestDeadline : IDisposable
     /// <summary>Sets the deadline for the rest of the calling async method, and for all that it calls.</summary>
     public static RequestDeadline Begin(TimeSpan timeout, TimeProvider time) => Current.Value = new RequestDeadline(timeout, time);
 
+    /// <summary>The same for a request that has just come in; null on a server without peers, which waits only for its store.</summary>
+    public static RequestDeadline? BeginRequest(bool hasPeers, TimeSpan timeout, TimeProvider time) => hasPeers ? Begin(TimerRange.Fit(timeout), time) : null;
+
     /// <summary>Takes over the deadline of a caller on another server, who has sent its <see cref="Left"/>; null if it has none.</summary>
     public static RequestDeadline? Continue(TimeSpan? timeLeft, TimeProvider time) => timeLeft is { } left ? Begin(TimerRange.Fit(left), time) : null;
 

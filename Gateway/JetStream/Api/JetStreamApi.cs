@@ -201,14 +201,14 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>
-    /// Limits a request's wait for the cluster. A server alone waits only for its store. Snapshots, restores and the requests that go through all streams take
-    /// as long as those need, and pulls and direct gets are too frequent for a timer each.
+    /// Limits a request's wait for the cluster. Snapshots, restores and the requests that go through all streams take as long as those need,
+    /// and pulls and direct gets are too frequent for a timer each.
     /// </summary>
-    public RequestDeadline? BeginDeadline(ApiOperation operation, TimeSpan? timeLeft) => Streams.Account.ServerCount > 1
-        && operation is not (ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.AccountPurge or ApiOperation.MetaServerEvacuate
-            or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
-        ? RequestDeadline.Begin(TimerRange.Fit(timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout), _time)
-        : null;
+    public RequestDeadline? BeginDeadline(ApiOperation operation, TimeSpan? timeLeft) =>
+        operation is ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.AccountPurge or ApiOperation.MetaServerEvacuate
+            or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet
+        ? null
+        : RequestDeadline.BeginRequest(Streams.Account.ServerCount > 1, timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout, _time);
 
     /// <summary>
     /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which

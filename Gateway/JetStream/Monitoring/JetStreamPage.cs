@@ -132,7 +132,7 @@ internal sealed class JetStreamPage(
         here.Where(replica => replica.Stream.IsCapturing && replica.Stream.IsInMemory() == isInMemory).Select(static replica => replica.Stream.MaxBytes));
 
     /// <summary>A stream whose leader has not answered by the deadline is shown as this server's replica has it.</summary>
-    private RequestDeadline? BeginDeadline() => catalog.ServerCount > 1 ? RequestDeadline.Begin(TimerRange.Fit(streaming.RequestTimeout), time) : null;
+    private RequestDeadline? BeginDeadline() => RequestDeadline.BeginRequest(catalog.ServerCount > 1, streaming.RequestTimeout, time);
 
     private JetStreamReport Report(JetStreamTotals totals) => new(totals) { ServerId = identity.Id, Now = time.GetUtcNow(), Config = Config, Limits = Limits };
 

@@ -47,11 +47,7 @@ internal sealed partial class AdministrationResponder(
     private async Task<object> RunAsync(AdmittedRequest admitted)
     {
         var handler = admitted.Operation.Handler;
-
-        // A server alone waits only for its store.
-        using var deadline = cluster.HasPeers && !Operations.IsLong(admitted.Operation)
-            ? RequestDeadline.Begin(TimerRange.Fit(options.RequestTimeout), time)
-            : null;
+        using var deadline = Operations.IsLong(admitted.Operation) ? null : RequestDeadline.BeginRequest(cluster.HasPeers, options.RequestTimeout, time);
         return await handler.RunAsync(_owners[handler.Owner], admitted.Request);
     }
 

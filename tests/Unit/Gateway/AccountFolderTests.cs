@@ -8,21 +8,22 @@ namespace Bayou.Unit.Gateway;
 public sealed class AccountFolderTests
 {
     [Fact]
-    public void NameOfEachNewFolder_IsSynced()
+    public void NewFolder_IsMadeDurably_BeforeItIsSynced()
     {
         using var directory = new TemporaryDirectory();
-        var (parent, sync) = (directory.File("parent"), new SyncedFolders());
-        var accounts = Path.Combine(parent, "accounts");
+        var (accounts, sync) = (directory.File("accounts"), new SyncedFolders());
         AccountDirectory.Write(accounts, [], sync);
-        Assert.Equal([directory.Path, parent, accounts], sync.Paths);
+        Assert.Equal([$"create {accounts}", $"sync {accounts}"], sync.Calls);
     }
 
     private sealed class SyncedFolders : IFileSync
     {
-        public SortedSet<string> Paths { get; } = new(StringComparer.Ordinal);
+        public List<string> Calls { get; } = [];
+
+        public void CreateFolder(string path) => Calls.Add($"create {path}");
 
         public void SyncFile(SafeFileHandle file, string path) => throw new NotSupportedException("No account is written.");
 
-        public void SyncFolder(string path) => Paths.Add(path);
+        public void SyncFolder(string path) => Calls.Add($"sync {path}");
     }
 }

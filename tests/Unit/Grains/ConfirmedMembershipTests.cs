@@ -5,7 +5,6 @@ using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
 using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Grains;
@@ -33,7 +32,7 @@ public sealed class ConfirmedMembershipTests
     public async Task Death_ThatOrleansPutsOff_IsWrittenAllTheSame()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
-        var (time, silo) = (new FakeTimeProvider(), new CurrentSilo());
+        var (time, silo) = (fixture.Time, new CurrentSilo());
         using var deaths = new DeathWatch(fixture.Host, silo, time, NullLogger<DeathWatch>.Instance);
         var rows = DispatchProxy.Create<IMembershipTable, OneRowTable>();
         var earlier = ((OneRowTable)rows).Entry;
@@ -42,13 +41,7 @@ public sealed class ConfirmedMembershipTests
 
         await deaths.StartAsync(TestContext.Current.CancellationToken);
         var (begun, written) = (time.GetTimestamp(), ((OneRowTable)rows).Written.Task);
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!written.IsCompleted)
-        {
-            // The watch runs on the pool, and sets its next timer only after a look.
-            time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Delay(1, timeout.Token);
-        }
+        await fixture.UntilAsync(() => Task.FromResult(written.IsCompleted), stepMilliseconds: 100);
 
         Assert.Equal(SiloStatus.Dead, await written);
         Assert.True(time.GetElapsedTime(begun) > TimeSpan.FromSeconds(2), "Orleans, which also tells the others, must get its turn first.");

@@ -41,14 +41,15 @@ internal static class AccountDirectory
     /// <exception cref="IOException">The files cannot be written, or may not be on the disk.</exception>
     public static void Write(string directory, IEnumerable<SignedAccount> accounts, IFileSync? sync)
     {
-        var parents = new List<string>();
-        for (var folder = new DirectoryInfo(directory); folder is { Exists: false, Parent: { } parent }; folder = parent)
+        if (sync is null)
         {
-            parents.Add(parent.FullName);
+            Directory.CreateDirectory(directory);
+        }
+        else
+        {
+            sync.CreateFolder(directory);
         }
 
-        Directory.CreateDirectory(directory);
-        parents.ForEach(parent => sync?.SyncFolder(parent));
         string[] files = [.. accounts.Select(account => WriteNew(FileOf(directory, account.Name), account.Text))];
 
         // Sync only after all files are written: the first sync then takes them all to disk.
