@@ -12,7 +12,7 @@ internal sealed class BucketFolder : IBackupFolder
 
     private const string LockName = "lock";
 
-    /// <summary>The library repeats a request until the answer begins, but not a download that breaks off later.</summary>
+    /// <summary>The library repeats a request until the answer begins, as <c>AWS_MAX_ATTEMPTS</c> allows, but not a download that breaks off later.</summary>
     private const int MaxDownloads = 4;
 
     private readonly AmazonS3Client _s3;
