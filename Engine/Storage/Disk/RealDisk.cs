@@ -240,6 +240,9 @@ public sealed class RealDisk : IDisk
 
     public void Watch(Action<Exception> fail) => _owner?.Watch(fail);
 
+    /// <exception cref="DirectoryInUseException">The file system has no shared locks, and another server has taken the directory.</exception>
+    public void ConfirmOwner() => _owner?.Confirm();
+
     public void Dispose()
     {
         _owner?.Dispose();

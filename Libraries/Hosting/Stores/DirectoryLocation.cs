@@ -138,6 +138,12 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
             return disk;
         }
 
+        if (StagedStore.FindUnfinished(directory) is { } unfinished)
+        {
+            disk.Dispose();
+            throw new IOException(unfinished);
+        }
+
         if (!SourceStore.Exists(directory))
         {
             _before = disk.List(string.Empty).Where(name => hadLock || name != LockFile).ToHashSet(StringComparer.Ordinal);

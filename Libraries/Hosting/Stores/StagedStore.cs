@@ -12,6 +12,9 @@ namespace Bayou.Hosting.Stores;
 internal sealed class StagedStore : IImportTarget
 {
     private const string Filling = "import.partial";
+
+    /// <summary>Stands for <see cref="Filling"/> where a command fills an empty directory. No start can take that work up again.</summary>
+    private const string Commanded = "restore.partial";
     private const string Filled = "import.complete";
     private const string LockFile = "LOCK";
 
@@ -32,13 +35,12 @@ internal sealed class StagedStore : IImportTarget
     /// <summary>Locks the directory.</summary>
     /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
     public StagedStore(string directory)
-        : this(directory, log: null)
-    {
-    }
+        : this(directory, Filling, log: null) => Defend();
 
-    private StagedStore(string directory, Action<string>? log)
+    private StagedStore(string directory, string folder, Action<string>? log)
     {
         (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory, log: log));
+        Folder = Path.Combine(_directory, folder);
         _behind = new WriteBehind(_disk);
         if (Exists(_directory))
         {
@@ -61,7 +63,7 @@ internal sealed class StagedStore : IImportTarget
     public ISiloStore Store => _store ??= SiloStore.Open(new RealDisk(Folder), new StorageOptions { TailCacheBytes = 1 << 20 }, static _ => { });
 
     /// <summary>The folder of the store while it is filled. A file that is put there appears together with the store.</summary>
-    public string Folder => Path.Combine(_directory, Filling);
+    public string Folder { get; }
 
     /// <summary>Whether a directory has a store, or a complete one that has yet to move up.</summary>
     public static bool Exists(string directory) =>
@@ -73,20 +75,28 @@ internal sealed class StagedStore : IImportTarget
     {
         var found = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
         var exists = found.Exists;
-        var hasFiles = exists && found.EnumerateFileSystemInfos().Any(static entry => entry.Name is not (LockFile or OwnerFile or Filling or "lost+found"));
+        var hasFiles = exists && found.EnumerateFileSystemInfos().Any(
+            static entry => entry.Name is not (LockFile or OwnerFile or Filling or Commanded or Filled or "lost+found"));
         if (hasFiles || File.Exists(found.FullName))
         {
             throw new IOException($"{found.FullName} is not empty. An import or a restore needs an empty directory.");
         }
 
-        return new StagedStore(found.FullName) { _removes = (true, !exists) };
+        var staged = new StagedStore(found.FullName, Commanded, log: null) { _removes = (true, !exists) };
+        staged.Defend();
+        return staged;
     }
+
+    /// <summary>Why no server may make an empty store in a directory; null if a command has left nothing unfinished there.</summary>
+    public static string? FindUnfinished(string directory) => Directory.Exists(Path.Combine(directory, Commanded))
+        ? $"{Path.GetFullPath(directory)} has a restore or import that did not end. Run it again, or delete {Commanded} there to start without its data."
+        : null;
 
     /// <summary>Makes a store of the files that <paramref name="write"/> writes and syncs, and returns its disk, which has the directory's lock.</summary>
     /// <exception cref="IOException">The directory cannot be written, is in use, or has a store.</exception>
     public static RealDisk Create(string directory, Action<IDisk> write, Action<string> log)
     {
-        var staged = new StagedStore(directory, log);
+        var staged = new StagedStore(directory, Filling, log);
         try
         {
             using (var folder = new RealDisk(staged.Folder))
@@ -160,6 +170,8 @@ internal sealed class StagedStore : IImportTarget
         {
             using (_disk)
             {
+                CloseStore();
+                _disk.ConfirmOwner();
                 Discard();
 
                 // Deleted while it is held, so that it is no other process's lock yet.
@@ -191,8 +203,12 @@ internal sealed class StagedStore : IImportTarget
         }
     }
 
+    /// <summary>Keeps the claim where the file system has no shared locks. Its loss is found before anything is moved up or deleted.</summary>
+    private void Defend() => _disk.Watch(static _ => { });
+
     private void MoveUp()
     {
+        _disk.ConfirmOwner();
         RealDisk.MoveDirectory(Folder, Path.Combine(_directory, Filled));
         Finish(_directory, _disk);
     }
