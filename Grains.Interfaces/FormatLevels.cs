@@ -75,6 +75,9 @@ public static class FormatLevels
     /// <summary>Updates of streams that name their group, or come from a loader. An older server would apply them to any stream of that name.</summary>
     public const int UpdatesByGroup = 5;
 
+    /// <summary>Requests that purge several subjects or remove several messages. Never stored, so it is enough that the silos know the level.</summary>
+    public const int JoinedRemovals = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

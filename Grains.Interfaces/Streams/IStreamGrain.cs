@@ -36,9 +36,12 @@ public interface IStreamGrain : IGrainWithStringKey
     [Alias("Purge")]
     Task<ulong?> PurgeAsync(StreamPurge purge, ulong group = 0, TimeSpan? timeLeft = null);
 
-    /// <summary>Removes one message; false if it does not exist. An erasure also removes every copy from the disk soon afterwards.</summary>
+    /// <summary>
+    /// Removes a message; false if it does not exist. An erasure also removes every copy from the disk soon afterwards. <paramref name="others"/> go with the
+    /// same sync, and need <see cref="FormatLevels.JoinedRemovals"/>.
+    /// </summary>
     [Alias("Remove")]
-    Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null);
+    Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null, ulong[]? others = null);
 
     /// <summary>
     /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> clients cannot publish to the stream.
@@ -293,7 +296,7 @@ public sealed record StreamPurge([property: Id(0)] string? Subject = null, [prop
 {
     /// <summary>
     /// More subjects that are purged by the same entry of the log, since each request waits for a sync of its own. Consumers take these messages as deleted.
-    /// An older leader leaves them where they are.
+    /// Needs <see cref="FormatLevels.JoinedRemovals"/>.
     /// </summary>
     [Id(3)] public SubjectPurge[]? Others { get; init; }
 }

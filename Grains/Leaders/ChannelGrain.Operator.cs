@@ -45,7 +45,7 @@ public sealed partial class ChannelGrain
             }
             else
             {
-                await RemoveFromStreamAsync(channel, sequence, isErasure: false);
+                await RemoveFromStreamAsync(channel, [sequence], isErasure: false);
             }
         }
 

@@ -81,8 +81,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (ulong?)count;
     });
 
-    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null) =>
-        ChangeStreamAsync(timeLeft, group: 0, async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
+    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null, ulong[]? others = null) =>
+        ChangeStreamAsync(timeLeft, group: 0, async channel => (bool?)await RemoveFromStreamAsync(channel, [sequence, .. others ?? []], isErasure));
 
     public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
@@ -203,15 +203,12 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<bool?> AcknowledgeAsync(string consumer, ConsumerAck[] acks, bool isConfirmed) =>
         AskConsumerAsync(consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed));
 
-    private static async Task<bool> RemoveFromStreamAsync(ChannelReplica channel, ulong sequence, bool isErasure)
+    private static async Task<bool> RemoveFromStreamAsync(ChannelReplica channel, ulong[] sequences, bool isErasure)
     {
-        if (!await channel.QueryAsync(machine => machine.Holds(sequence)) || MessageLookup.Read(channel, sequence) is not { } message)
-        {
-            return false;
-        }
-
-        var subject = message.EncodeSubject();
-        return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
+        var held = await channel.QueryAsync(machine => Array.FindAll(sequences, sequence => machine.Holds(sequence)));
+        var found = held.Select(sequence => MessageLookup.Read(channel, sequence)).OfType<StoredMessage>()
+            .Select(static message => (Subject: message.EncodeSubject(), message.Sequence)).ToList();
+        return found.Count > 0 && await channel.RemoveAsync(stream => (ulong)found.Count(one => stream.Delete(one.Subject, one.Sequence, isErasure))) > 0;
     }
 
     internal static MirroredDurable ToDurable(SubscriptionState subscription)

@@ -58,13 +58,8 @@ public class MqttServer : RunningServer
         return client;
     }
 
-    /// <summary>The value in the one line of the metrics that has a text.</summary>
-    public async Task<double> ReadMetricAsync(string text)
-    {
-        using var http = new HttpClient();
-        var lines = (await http.GetStringAsync(new Uri((await GetAsync()).Monitoring, "/metrics"))).Split('\n');
-        return double.Parse(lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal)).Split(' ')[1]);
-    }
+    /// <inheritdoc cref="ServerProcess.ReadMetricAsync"/>
+    public async Task<double> ReadMetricAsync(string text) => await (await GetAsync()).ReadMetricAsync(text);
 }
 
 /// <summary>The server of most tests. Clients without credentials are in the account HOME.</summary>

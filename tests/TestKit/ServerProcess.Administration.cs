@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text.Json;
 
@@ -72,5 +73,14 @@ public sealed partial class ServerProcess
     {
         (var found, var text) = await Programs.TryAsync([ServerProgram.Path, .. command.Split(' '), "--server", Monitoring.ToString()]);
         return found == exitCode ? text : throw new InvalidOperationException($"bayou {command}: exit code {found}\n{text}\n{Log}");
+    }
+
+    /// <summary>The value in the one line of the metrics that has a text.</summary>
+    public async Task<double> ReadMetricAsync(string text)
+    {
+        using var http = new HttpClient();
+        var lines = (await http.GetStringAsync(new Uri(Monitoring, "/metrics"))).Split('\n');
+        var found = lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal));
+        return double.Parse(found.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 }

@@ -68,9 +68,15 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
     /// <exception cref="IOException">The stream has been deleted.</exception>
     public Task PurgeAsync(ulong last, CancellationToken end) => CallAsync(() => Grain.PurgeAsync(new StreamPurge(Before: last + 1)), end);
 
-    /// <summary>Removes one message.</summary>
+    /// <summary>Removes messages, with one sync for all unless a server is older.</summary>
     /// <exception cref="IOException">The stream has been deleted.</exception>
-    public Task RemoveAsync(ulong sequence, CancellationToken end) => CallAsync(() => Grain.RemoveAsync(sequence, isErasure: false), end);
+    public async Task RemoveAsync(IEnumerable<ulong> sequences, CancellationToken end)
+    {
+        foreach (var some in sequences.Chunk(api.Streams.Account.KnownLevel >= FormatLevels.JoinedRemovals ? int.MaxValue : 1))
+        {
+            await CallAsync(() => Grain.RemoveAsync(some[0], isErasure: false, others: some[1..]), end);
+        }
+    }
 
     /// <summary>Reads the marks, and the sequence of the first message; null if there is no message.</summary>
     /// <exception cref="IOException">The stream has been deleted.</exception>

@@ -74,7 +74,7 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
             await outbox.PurgeAsync(sequences[purgedCount - 1], end);
         }
 
-        await Task.WhenAll(sequences.Skip(purgedCount).Where(sequence => !aside.ContainsKey(sequence)).Select(sequence => outbox.RemoveAsync(sequence, end)));
+        await outbox.RemoveAsync(sequences.Skip(purgedCount).Where(sequence => !aside.ContainsKey(sequence)), end);
         if (aside.Count > 0 && (IsOffering || !HasAside))
         {
             var refused = messages.First(message => aside.ContainsKey(message.Sequence));

@@ -49,6 +49,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="StreamCatalog.ServerCount"/>
     public int ServerCount => catalog.ServerCount;
 
+    /// <inheritdoc cref="StreamCatalog.KnownLevel"/>
+    public int KnownLevel => catalog.KnownLevel;
+
     /// <summary>Limits of the account: one entry for all streams, or one for each number of replicas.</summary>
     public IReadOnlyList<StorageLimits> Limits => account.Options?.Storage ?? [];
 

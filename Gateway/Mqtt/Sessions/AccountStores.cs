@@ -40,7 +40,7 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
     public static byte[] CopySubjects => [.. SubjectRules.MqttCopyPrefix, (byte)'>'];
 
-    public required MqttFormats Formats { private get; init; }
+    public required MqttFormats Formats { get; init; }
 
     public Account Account { get; }
 

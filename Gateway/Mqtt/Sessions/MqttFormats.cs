@@ -21,6 +21,9 @@ internal sealed class MqttFormats(JetStreamGateway jetStream, RouteMesh? routes)
     /// <summary>Whether all servers know the headers of a fence. An older one would show them to devices as properties of the retained message.</summary>
     public bool AllKnowFences() => jetStream.Catalog.IsKnownToAll(FormatLevels.FencedDevices) && !HasOlderPeer;
 
+    /// <summary>Whether the leader of the log takes several subjects in one purge. An older one would purge only the first.</summary>
+    public bool AllJoinRemovals() => jetStream.Catalog.KnownLevel >= FormatLevels.JoinedRemovals;
+
     /// <summary>Raises the level of stored shared subscriptions and lists of filters; false while a server or gateway is older, or a server is down.</summary>
     public async Task<bool> TryRaiseLevelAsync(string account) =>
         !HasOlderPeer && await jetStream.Find(account).Streams.Account.RequireLevelAsync(FormatLevels.SharedSubscriptions) is null;

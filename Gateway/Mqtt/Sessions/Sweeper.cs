@@ -261,7 +261,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         _purged = subjects.Where(subject => known.GetValueOrDefault(subject.Name) == subject.Floor)
             .ToDictionary(static subject => subject.Name, static subject => subject.Floor, StringComparer.Ordinal);
         var due = subjects.Where(subject => !_purged.ContainsKey(subject.Name)).OrderByDescending(static subject => subject.Count).ToList();
-        foreach (var page in due.Chunk(PurgesAtOnce))
+        foreach (var page in due.Chunk(stores.Formats.AllJoinRemovals() ? PurgesAtOnce : 1))
         {
             if (stores.Time.GetElapsedTime(begun) > PurgeTime)
             {

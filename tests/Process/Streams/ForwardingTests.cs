@@ -21,6 +21,26 @@ public sealed class ForwardingTests : IAsyncDisposable
     [Trait("Stage", "extended")]
     public Task Messages_whose_acks_were_lost_are_not_stored_again_after_a_restart() => CheckLostAcksAsync(NatsServer);
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task Messages_behind_one_that_is_set_aside_leave_the_outbox_without_a_sync_each()
+    {
+        const int Count = 1000;
+        const string Syncs = "bayou_storage_journal_syncs_total";
+        using var wire = new Wire(_port);
+        var shop = await StartShopAsync(wire.Url);
+        var till = await _servers.ConnectAsync(shop);
+        await SellAsync(till, 1, 1, padding: 2000);
+        await SellAsync(till, 2, Count);
+        var syncs = await shop.ReadMetricAsync(Syncs);
+
+        var centre = await _servers.ConnectAsync(await StartHubAsync(BayouServer));
+        await centre.CreateAsync("SALES", "\"max_msg_size\":1000,");
+        await UntilAsync(() => CountAsync(till, Outbox), static count => count == 1);
+
+        Assert.Equal(Count, await CountAsync(centre, "SALES"));
+        Assert.InRange(await shop.ReadMetricAsync(Syncs) - syncs, 0, Count / 4);
+    }
+
     [Fact, Trait("Stage", "long")]
     public Task Messages_whose_acks_were_lost_are_not_stored_again_by_a_Bayou() => CheckLostAcksAsync(BayouServer);
 
