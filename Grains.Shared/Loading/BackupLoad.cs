@@ -102,6 +102,12 @@ public sealed class BackupLoad(
             return new StreamChange(StreamOutcome.Done);
         }
 
+        var age = UnixTime.ToNanoseconds(time.GetUtcNow()) - held.FirstTimestamp;
+        if (_wanted is { AllowsTtl: true, MaxAge.Ticks: > 0 } && held.Messages > 0 && age / TimeSpan.NanosecondsPerTick > _wanted.MaxAge.Ticks)
+        {
+            Comparison.Note("It has messages that are older than its max_age. They are counted, but go now unless their TTL keeps them.");
+        }
+
         if (await ApplyLimitsAsync() is { } refused)
         {
             return refused;
@@ -185,7 +191,7 @@ public sealed class BackupLoad(
             return;
         }
 
-        await _loader.PutSourcesAsync(sources);
+        await _loader.PutSourcesAsync(Array.ConvertAll(sources, OriginGroups.Forget));
     }
 
     /// <summary>Switches the limits on while the stream is still closed, and counts what they leave. Returns the refusal of that change, if any.</summary>

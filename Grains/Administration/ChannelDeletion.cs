@@ -1,5 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Records.Retries;
@@ -24,8 +26,18 @@ internal static class ChannelDeletion
             await Task.WhenAny(ending).EndsWithinAsync(CallTimes.Of(host.Services.Time).StepTimeout / 2, host.Services.Time);
         }
 
-        await host.Metadata.DeleteChannelAsync(group);
+        await RemoveAsync(host, group, byLoader: false);
+    }
+
+    /// <summary>Deletes a stream that is being filled, unless it opens first. Its leader is not asked, since only the metadata can decide that.</summary>
+    public static async Task<StreamOutcome> DeleteClosedAsync(ReplicaHost host, GroupId group) =>
+        (await RemoveAsync(host, group, byLoader: true)).StreamOutcome;
+
+    private static async Task<MetadataResult> RemoveAsync(ReplicaHost host, GroupId group, bool byLoader)
+    {
+        var result = await host.Metadata.DeleteChannelAsync(group, byLoader);
         await host.Metadata.PassBarrierAsync();
         await host.Metadata.Replica.Worker.PassAsync();
+        return result;
     }
 }

@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage;
@@ -137,7 +138,7 @@ public sealed partial class ImportWriter
         RemoveReceivers(machine);
         if (_metadata.Find(group)!.Stream is { } stream)
         {
-            MarkRestored(machine, stream, group);
+            MarkRestored(machine, group);
         }
 
         Keep(group, index, machine);
@@ -184,22 +185,12 @@ public sealed partial class ImportWriter
         return digest;
     }
 
-    /// <summary>
-    /// Notes where the backup of a stream ends, and makes the stream ask its origins for their ends before it copies on. A position beyond such an end is then
-    /// put back. Without this, an origin that gets its former group number by chance would be taken for unchanged.
-    /// </summary>
-    private static void MarkRestored(ChannelStateMachine machine, StreamSettings stream, GroupId group)
+    /// <summary>Notes where the backup of a stream ends, and makes the stream forget the groups of its origins.</summary>
+    private static void MarkRestored(ChannelStateMachine machine, GroupId group)
     {
-        var remains = new Remains { Sources = { new RestoreMark(group.Value, machine.LastSequence).ToRecords() } };
-        foreach (var origin in (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal))
-        {
-            var key = stream.Mirror is null ? origin.Key : CopyMarks.MirrorKey;
-            if (CopyMarks.Read(machine.Sources, key) is { Origin.Group: > 0 } marks)
-            {
-                remains.Sources.Add((marks with { Origin = marks.Origin with { Group = CopyMarks.RestoredGroup } }).ToRecords(key));
-            }
-        }
-
+        var forgotten = machine.Sources.Select(static at => OriginGroups.Forget(new SourceOffset(at.Key, at.Value)))
+            .Where(static at => at.Sequence == OriginGroups.Restored).Select(static at => new SourcePosition { Source = at.Source, Sequence = at.Sequence });
+        var remains = new Remains { Sources = { new RestoreMark(group.Value, machine.LastSequence).ToRecords(), forgotten } };
         machine.Apply(new ChannelCommand { Trim = new Trim { Remains = remains } });
     }
 

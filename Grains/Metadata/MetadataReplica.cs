@@ -181,9 +181,9 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         return command;
     }
 
-    /// <summary>Removes an ended channel from the metadata.</summary>
-    internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
-        ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
+    /// <summary>Removes a channel from the metadata. A loader spares a stream that is open, and needs <see cref="FormatLevels.UpdatesByGroup"/>.</summary>
+    internal Task<MetadataResult> DeleteChannelAsync(GroupId group, bool byLoader = false) =>
+        ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value, ByLoader = byLoader } });
 
     /// <summary>Writes a row if it has <paramref name="expectedVersion"/>; 0 for a row that is not there.</summary>
     public Task<MetadataResult> PutRowAsync(string key, ulong expectedVersion, ReadOnlyMemory<byte> value) =>

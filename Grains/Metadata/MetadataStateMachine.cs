@@ -113,6 +113,9 @@ public sealed class MetadataStateMachine
             case MetadataCommand.CommandOneofCase.CreateChannel:
                 PlacementVersion++;
                 return _channels.Create(WithVersion(command.CreateChannel), _silos.Active);
+            case MetadataCommand.CommandOneofCase.DeleteChannel
+                when command.DeleteChannel.ByLoader && _channels.Find(new GroupId(command.DeleteChannel.Group))?.Stream?.Allows(StreamUse.Load) == false:
+                return MetadataResult.Refused(StreamOutcome.Changed, string.Empty);
             case MetadataCommand.CommandOneofCase.DeleteChannel:
                 PlacementVersion++;
                 _channels.Delete(new GroupId(command.DeleteChannel.Group));

@@ -63,6 +63,12 @@ internal sealed class ClusterStreams(ReplicaHost host, IGrainFactory grains, Tim
             return new StreamChange(StreamOutcome.NotFound);
         }
 
+        // Only a live copy has several loaders: a command may finish it at any moment. During an upgrade the deletion goes on without that check.
+        if (stream.Phase == StreamPhase.Migrating && await host.RequireLevelAsync(FormatLevels.UpdatesByGroup) is null)
+        {
+            return new StreamChange(await ChannelDeletion.DeleteClosedAsync(host, found));
+        }
+
         await ChannelDeletion.DeleteAsync(host, grains, new ChannelName(stream.Channel), found);
         return new StreamChange(StreamOutcome.Done);
     }

@@ -1,5 +1,6 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Grains.Streams;
 
@@ -15,9 +16,6 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>Stands for the key of the origin in a mirror, which has only one.</summary>
     public const string MirrorKey = "mirror ";
 
-    /// <summary>Stands for the group of an origin that was restored into a new store together with the copy.</summary>
-    public const ulong RestoredGroup = ulong.MaxValue;
-
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 
@@ -30,7 +28,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);
 
     public static CopyMarks Read(IReadOnlyDictionary<string, ulong> logged, string key) => new(
-        new StreamIncarnation(logged.GetValueOrDefault($"{key}\ngroup"), (long)logged.GetValueOrDefault($"{key}\ncreated")),
+        new StreamIncarnation(logged.GetValueOrDefault(key + OriginGroups.Suffix), (long)logged.GetValueOrDefault($"{key}\ncreated")),
         logged.GetValueOrDefault($"{key}\npassed"),
         logged.GetValueOrDefault($"{key}\nfrom"))
     {
@@ -42,7 +40,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
     /// <summary>The records that replace the <paramref name="logged"/> marks. Those for an external origin are left out while they are unused.</summary>
     public SourcePosition[] ToRecords(string key, CopyMarks logged = default) =>
     [
-        new() { Source = $"{key}\ngroup", Sequence = Origin.Group },
+        new() { Source = key + OriginGroups.Suffix, Sequence = Origin.Group },
         new() { Source = $"{key}\ncreated", Sequence = (ulong)Origin.Created },
         new() { Source = $"{key}\npassed", Sequence = PassedTo },
         new() { Source = $"{key}\nfrom", Sequence = From },

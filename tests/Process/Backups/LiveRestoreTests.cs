@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -128,6 +129,61 @@ public sealed class LiveRestoreTests
                 TestContext.Current.CancellationToken);
             return await StartAsync(directory.File(data), ["-c", configuration, .. flags]);
         }
+    }
+
+    [Theory]
+    [InlineData("\"sources\":[{\"name\":\"ORIGIN\"}]")]
+    [InlineData("\"mirror\":{\"name\":\"ORIGIN\"}")]
+    public async Task Copy_that_is_ahead_of_its_restored_origin_gets_every_new_message(string copies)
+    {
+        using var directory = new TemporaryDirectory();
+        var (early, late) = (directory.File("early"), directory.File("late"));
+        await using (var lost = await StartAsync(directory.File("lost")))
+        {
+            await using var before = await NatsConnection.ConnectAsync(lost.Port);
+            await before.AskJetStreamAsync("STREAM.CREATE.ORIGIN", """{"name":"ORIGIN"}""");
+            await before.RequestAsync("ORIGIN", "saved"u8);
+            await lost.AdministerAsync($"backup {early}");
+            await before.AskJetStreamAsync("STREAM.CREATE.S", $$"""{"name":"S",{{copies}}}""");
+            await PublishAndAwaitAsync(before, count: 3, copied: 4);
+            await lost.AdministerAsync($"backup {late}");
+        }
+
+        // As the first stream of a new server the origin gets its former group number, which shows nothing of the restore to the copy.
+        await using var server = await StartAsync(directory.File("new"));
+        await server.AdministerAsync($"restore --from {early}");
+        await server.AdministerAsync($"restore --from {late} --skip-existing");
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await PublishAndAwaitAsync(nats, count: 5, copied: 9);
+
+        static async Task PublishAndAwaitAsync(NatsConnection nats, int count, int copied)
+        {
+            for (var i = 0; i < count; i++)
+            {
+                await nats.RequestAsync("ORIGIN", "later"u8);
+            }
+
+            await ConfiguredServers.UntilAsync(() => DescribeAsync(nats), info => info.GetProperty("state").GetProperty("messages").GetInt32() == copied);
+        }
+    }
+
+    [Fact]
+    public async Task Age_limit_that_begins_only_when_a_stream_with_TTLs_opens_is_announced()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartAsync(directory.Path);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","allow_msg_ttl":true}""");
+        await nats.RequestAsync("S", "old"u8);
+        var snapshots = await new Inventory(nats, "").SaveStreamsAsync();
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+
+        var age = TimeSpan.FromMilliseconds(100);
+        snapshots[0].Request["config"]!["duplicate_window"] = 0;
+        snapshots[0].Request["config"]!["max_age"] = (long)age.TotalNanoseconds;
+        await Task.Delay(age * 2, TestContext.Current.CancellationToken);
+        await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
+        await server.WaitForLogAsync("It has messages that are older than its max_age");
     }
 
     private static Task<JsonElement> DescribeAsync(NatsConnection nats) => nats.AskJetStreamAsync("STREAM.INFO.S");

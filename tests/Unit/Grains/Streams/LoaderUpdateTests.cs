@@ -1,11 +1,12 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Restores;
 using Bayou.Unit.Grains.Consumers;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
 
-/// <summary>A loader's change of the settings, while its stream is opened or its name passes to another one.</summary>
+/// <summary>A loader's change or deletion, while its stream is opened or its name passes to another one.</summary>
 public sealed class LoaderUpdateTests
 {
     [Fact]
@@ -45,5 +46,19 @@ public sealed class LoaderUpdateTests
         Assert.Equal(outcome, (await host.UpdateStreamAsync(closes ? stream.ForMove() : stream, group.Value)).StreamOutcome);
         var found = await host.Metadata.QueryAsync(machine => machine.Find(group)!.Stream!);
         Assert.Equal((StreamPhase.Open, 7), (found.Phase, found.MaxMessages));
+    }
+
+    [Theory]
+    [InlineData(true, StreamOutcome.Changed)]
+    [InlineData(false, StreamOutcome.Done)]
+    public async Task DeletionThatAnotherLoaderOvertakes_SparesTheOpenStream(bool isOpened, StreamOutcome outcome)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (host, stream) = (fixture.Host, new StreamSettings { Name = "T", Channel = "*T", Subjects = ["t"], Replicas = 1 });
+        var group = (await host.CreateStreamAsync(stream.ForMove())).Group;
+        await host.UpdateStreamAsync(isOpened ? stream : stream.ForMove(), group.Value);
+
+        var deleted = await new ClusterStreams(host, grains: null!, TimeProvider.System).DeleteAsync(stream.ForMove(), group.Value);
+        Assert.Equal((outcome, isOpened), (deleted.Outcome, await host.Metadata.QueryAsync(machine => machine.Find(group) is not null)));
     }
 }

@@ -1,0 +1,20 @@
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Grains.Shared.Loading;
+
+/// <summary>The marks among a stream's positions that name the groups of its origins. An external origin has the group 0.</summary>
+public static class OriginGroups
+{
+    /// <summary>Ends the key of such a mark.</summary>
+    public const string Suffix = "\ngroup";
+
+    /// <summary>Stands for the group that an origin had before the copy was restored.</summary>
+    public const ulong Restored = ulong.MaxValue;
+
+    /// <summary>
+    /// Makes a restored stream ask its origin for its end before it copies on. A position beyond that end is then put back. Without this, an origin that was
+    /// restored too, and got its former group number by chance, would be taken for unchanged.
+    /// </summary>
+    public static SourceOffset Forget(SourceOffset saved) =>
+        saved.Sequence > 0 && saved.Source.EndsWith(Suffix, StringComparison.Ordinal) ? saved with { Sequence = Restored } : saved;
+}
