@@ -10,7 +10,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
-using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 

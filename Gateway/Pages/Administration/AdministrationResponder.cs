@@ -3,7 +3,6 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Shared.Calls;
-using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
