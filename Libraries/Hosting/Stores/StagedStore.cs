@@ -12,11 +12,11 @@ namespace Bayou.Hosting.Stores;
 internal sealed class StagedStore : IImportTarget
 {
     private const string Filling = "import.partial";
-
-    /// <summary>Stands for <see cref="Filling"/> where a command fills an empty directory. No start can take that work up again.</summary>
-    private const string Commanded = "restore.partial";
     private const string Filled = "import.complete";
     private const string LockFile = "LOCK";
+
+    /// <summary>Stands for <see cref="Filling"/> where a command fills an empty directory. No start can take that work up again.</summary>
+    private const string Restoring = "restore.partial";
 
     /// <summary>Stands in for the lock on a file system that other machines see.</summary>
     private const string OwnerFile = "OWNER";
@@ -76,20 +76,21 @@ internal sealed class StagedStore : IImportTarget
         var found = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
         var exists = found.Exists;
         var hasFiles = exists && found.EnumerateFileSystemInfos().Any(
-            static entry => entry.Name is not (LockFile or OwnerFile or Filling or Commanded or Filled or "lost+found"));
+            static entry => entry.Name is not (LockFile or OwnerFile or Filling or Restoring or Filled or "lost+found"));
         if (hasFiles || File.Exists(found.FullName))
         {
             throw new IOException($"{found.FullName} is not empty. An import or a restore needs an empty directory.");
         }
 
-        var staged = new StagedStore(found.FullName, Commanded, log: null) { _removes = (true, !exists) };
+        var staged = new StagedStore(found.FullName, Restoring, log: null) { _removes = (true, !exists) };
         staged.Defend();
+        Directory.CreateDirectory(staged.Folder);
         return staged;
     }
 
     /// <summary>Why no server may make an empty store in a directory; null if a command has left nothing unfinished there.</summary>
-    public static string? FindUnfinished(string directory) => Directory.Exists(Path.Combine(directory, Commanded))
-        ? $"{Path.GetFullPath(directory)} has a restore or import that did not end. Run it again, or delete {Commanded} there to start without its data."
+    public static string? FindUnfinished(string directory) => Directory.Exists(Path.Combine(directory, Restoring))
+        ? $"{Path.GetFullPath(directory)} has a restore or import that did not end. Run it again, or delete {Restoring} there to start without its data."
         : null;
 
     /// <summary>Makes a store of the files that <paramref name="write"/> writes and syncs, and returns its disk, which has the directory's lock.</summary>

@@ -36,7 +36,7 @@ public sealed class BrokenRestoreTests
                 // It waits for the last byte.
                 await restore.StandardInput.BaseStream.WriteAsync((await File.ReadAllBytesAsync(file, Cancellation)).AsMemory(..^1), Cancellation);
                 await restore.StandardInput.BaseStream.FlushAsync(Cancellation);
-                await ConfiguredServers.UntilAsync(() => Task.FromResult(Directory.Exists(data) && Directory.GetDirectories(data) is not []), static has => has);
+                await ConfiguredServers.UntilAsync(() => Task.FromResult(Directory.Exists(Path.Combine(data, "restore.partial"))), static has => has);
                 await RequireRefusalAsync("is in use by another server");
             }
             finally
