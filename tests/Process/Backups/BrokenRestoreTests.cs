@@ -29,7 +29,8 @@ public sealed class BrokenRestoreTests
         }
 
         string[] command = [.. Launch().Wrapper, ServerProgram.Path, "restore", "--from", "-", "-dir", data, "-js"];
-        using (var restore = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true })!)
+        var start = new ProcessStartInfo(command[0], command[1..]) { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true };
+        using (var restore = Process.Start(start)!)
         {
             try
             {
@@ -51,9 +52,12 @@ public sealed class BrokenRestoreTests
         await using var restored = await ServerProcess.StartAsync(Launch());
         Assert.Contains("message", await restored.AdministerAsync("stream messages S"), StringComparison.Ordinal);
 
-        ServerLaunch Launch() => (hasLocks
-            ? new ServerLaunch { Directory = data }
-            : Strace.Trace(data, directory.File($"trace{traces++}"), "flock", "flock:error=EOPNOTSUPP")) with { Flags = ["-js"] };
+        ServerLaunch Launch() => new()
+        {
+            Directory = data,
+            Flags = ["-js"],
+            Wrapper = hasLocks ? [] : Strace.Trace(data, directory.File($"trace{traces++}"), "flock", "flock:error=EOPNOTSUPP").Wrapper,
+        };
 
         async Task RequireRefusalAsync(string reason)
         {
