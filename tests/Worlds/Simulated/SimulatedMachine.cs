@@ -15,14 +15,14 @@ internal sealed class SimulatedMachine : IMachine
 {
     private SimulatedServer? _server;
 
-    public SimulatedMachine(SimulatedStage stage, string name, IPAddress address)
+    public SimulatedMachine(SimulatedStage stage, string name, IPAddress address, int leastSegmentBytes)
     {
         (Stage, Name, Ip, Random) = (stage, name, address, Draws.For(stage.Seed, $"machine {name}"));
         Clock = new VirtualClock(stage.Loop, SimulatedStage.Start, rate: 1 + ((Random.NextDouble() - 0.5) / 5000));
         Disk = NewDisk();
 
         // Drawn for the world, since the servers of a cluster must cut their segments alike.
-        Sizes = DrawSizes(Draws.For(stage.Seed, nameof(Sizes)));
+        Sizes = DrawSizes(Draws.For(stage.Seed, nameof(Sizes)), leastSegmentBytes);
     }
 
     public SimulatedStage Stage { get; }
@@ -118,9 +118,9 @@ internal sealed class SimulatedMachine : IMachine
     public Task<CommandResult> RunHereAsync(IReadOnlyList<string> arguments, CancellationToken kill) =>
         Stage.RunAsync(arguments, new CommandMachine(ConfigurationPath, Configuration, Disk) { Storage = Sizes }, kill);
 
-    private static StorageOptions DrawSizes(Random random)
+    private static StorageOptions DrawSizes(Random random, int leastSegmentBytes)
     {
-        var segment = random.Pick(8, 16, 64, 256) << 10;
+        var segment = Math.Max(random.Pick(8, 16, 64, 256) << 10, leastSegmentBytes);
         return new StorageOptions
         {
             JournalFileBytes = 4 * segment,

@@ -57,6 +57,9 @@ internal sealed class SimulatedStage : IStage, IDisposable
 
     public int Seed { get; }
 
+    /// <summary>Whether the first server stores for a whole fleet. Half of the world's time would go to its thousands of tiny segments.</summary>
+    public bool HasLargeHub { get; init; }
+
     public EventLoop Loop { get; }
 
     public VirtualInternet Internet { get; }
@@ -80,7 +83,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
 
     public IMachine AddMachine(string name)
     {
-        var machine = new SimulatedMachine(this, name, AddressOf(10 + _machines.Count));
+        var machine = new SimulatedMachine(this, name, AddressOf(10 + _machines.Count), leastSegmentBytes: HasLargeHub && _machines is [] ? 1 << 20 : 0);
         Internet.AddName(machine.Host, machine.Ip);
         Internet.SetDelay(FarOperatorAddress, machine.Ip, _random.Seconds(0.005, 0.3));
         _machines.Add(machine);

@@ -54,7 +54,7 @@ internal sealed record WorldRun(
     /// <param name="listen">May set the listeners of the story and of the events, before they begin.</param>
     public static WorldRun Execute(WorldOptions options, Action<Story, EventLoop>? listen = null)
     {
-        using var stage = new SimulatedStage(options.Seed, FixedRuntime.Pool);
+        using var stage = new SimulatedStage(options.Seed, FixedRuntime.Pool) { HasLargeHub = options.Trucks > 10 };
         var world = new World(stage, options);
         listen?.Invoke(world.Story, stage.Loop);
         RunToEnd(stage, world);
