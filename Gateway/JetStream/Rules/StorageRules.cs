@@ -45,7 +45,7 @@ internal static class StorageRules
         var reserved = isCluster ? 0 : others.Where(other => other.Storage == config.Storage).Aggregate(
             Int128.Zero, static (sum, other) => sum + Math.Max(0, other.MaxBytes));
         return reserved + Math.Max(1, config.MaxBytes) <= room ? null
-            : isCluster ? ClusterNoPeers
+            : isCluster ? ClusterNoStorage
             : isMemory ? MemoryResourcesExceeded
             : StorageResourcesExceeded;
     }

@@ -211,7 +211,7 @@ internal sealed partial class StreamRequests(
                 config, Options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
 
         // In a super-cluster even a single server's lack of room is a matter of placement, since another cluster may have some.
-        return error is not null && account.SuperCluster is not null ? ApiErrors.ClusterNoPeers : error;
+        return error is not null && account.SuperCluster is not null ? ApiErrors.ClusterNoStorage : error;
     }
 
     /// <summary>The server's limit for streams of a storage type; null for none.</summary>

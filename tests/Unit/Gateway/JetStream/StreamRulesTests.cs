@@ -189,7 +189,9 @@ public sealed class StreamRulesTests
     public void Room_IsWhatTheServerHas_ButForWhatOthersMayTake(string fields, bool isCluster, int? error)
     {
         StreamConfig[] others = [new() { MaxBytes = 400 }, new() { MaxBytes = -1 }, new() { MaxBytes = 700, Storage = StorageType.Memory }];
-        Assert.Equal(error, StorageRules.CheckServer(Stream(fields), new JetStreamOptions { MaxFileBytes = 1000 }, others, isCluster)?.ErrorCode);
+        var refusal = StorageRules.CheckServer(Stream(fields), new JetStreamOptions { MaxFileBytes = 1000 }, others, isCluster);
+        Assert.Equal(error, refusal?.ErrorCode);
+        Assert.True(refusal is null || refusal.Description.Contains("insufficient storage", StringComparison.Ordinal), refusal?.Description);
     }
 
     [Theory]
