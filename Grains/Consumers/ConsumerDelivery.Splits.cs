@@ -105,6 +105,58 @@ internal sealed partial class ConsumerDelivery
     private List<ulong> FindGivenUpJobsBeside(SubjectFilter? filter) =>
         IsOfWorkQueue && HasDeadLetters ? [.. _plan.Failed.GivenUp.Where(sequence => IsBeside(filter, sequence))] : [];
 
+    /// <summary>The jobs that a new filter leaves out, and that a worker may have from a lost leader although the log shows only their reservation.</summary>
+    private List<ulong> FindUnsureJobsBeside(SubjectFilter? filter)
+    {
+        List<ulong> unsure = [];
+        if (!IsOfWorkQueue || Settings.Acks != ConsumerAcks.Explicit || Jobs is not { } jobs || jobs.Now > _plan.FirstWait)
+        {
+            return unsure;
+        }
+
+        var last = Math.Min(_plan.MaybeSent, Channel.LastSequence);
+        for (var sequence = 0UL; _order is { } order && order.TryFindInherited(sequence + 1, out sequence) && sequence <= last;)
+        {
+            unsure.Add(sequence);
+        }
+
+        for (var sequence = _plan.LastSent; _selection.TryFindNext(sequence, last, out sequence);)
+        {
+            unsure.Add(sequence);
+        }
+
+        return unsure.FindAll(sequence => IsBeside(filter, sequence) && !IsBeside(_filter, sequence));
+    }
+
+    /// <summary>Makes such jobs pending as if the log had their deliveries. The position passes the jobs between them, which stay due.</summary>
+    private void AssumeSent(List<ulong> unsure)
+    {
+        if (unsure.Count == 0)
+        {
+            return;
+        }
+
+        var before = _plan.LastSent;
+        Inherit(unsure[^1]);
+        foreach (var sequence in unsure)
+        {
+            if (_order is { } order)
+            {
+                // Only the first pending message of a key can have been sent.
+                if (_keys!.FindHash(sequence) is not { } key || order.IsBusy(key))
+                {
+                    continue;
+                }
+
+                AdoptInherited(order, sequence);
+            }
+
+            _plan.AssumeSent(sequence, Now);
+        }
+
+        _plan.LogAsDue(after: before);
+    }
+
     private void ShareJobsInHand()
     {
         if (IsOfWorkQueue)

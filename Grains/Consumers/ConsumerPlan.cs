@@ -101,6 +101,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Unacknowledged messages that were delivered more than once, or were given up; none where nothing is delivered twice.</summary>
     public int RedeliveredCount => _settings.MaxDeliveries == 1 ? 0 : _repeatedCount + Failed.GivenUp.Count;
 
+    /// <summary>The ticks that a worker has for the first delivery of a message.</summary>
+    public long FirstWait => WaitAfter(deliveries: 1);
+
     /// <summary>Messages that are due for redelivery.</summary>
     public int DueCount => _again.Count;
 
@@ -223,11 +226,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public ulong Ahead(ulong count) => Selection?.Ahead(LastSent, count) ?? LastSent + count;
 
-    /// <summary>The next message that is due for redelivery.</summary>
+    /// <summary>The next message that is due for redelivery. One that has not failed may be going out for the first time, and so waits for room.</summary>
     public bool TryPeekAgain(out ulong sequence)
     {
         sequence = _again.Min.Sequence;
-        return _again.Count > 0;
+        return _again.Count > 0 && (_settings.MaxPending <= 0 || _pending.Count - _again.Count < _settings.MaxPending
+            || _pending[sequence].Number > 0 || Failed.CountOf(sequence) > 0);
     }
 
     /// <summary>The delivery count that a message will have at its next delivery.</summary>
@@ -295,6 +299,23 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         Keep(sequence, new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never });
         _again.Add((0, sequence));
+    }
+
+    /// <summary>Gives a queued message the ack wait of a delivery that an earlier leader may have made.</summary>
+    public void AssumeSent(ulong sequence, long now)
+    {
+        WaitNoMore(sequence);
+        Keep(sequence, new Sent { Deliveries = 1, DueAt = now + FirstWait });
+    }
+
+    /// <summary>Has the log show the queued messages after a sequence as due. Otherwise the next leader would count a failed delivery for each.</summary>
+    public void LogAsDue(ulong after)
+    {
+        foreach (var (_, sequence) in _again.Where(queued => queued.Sequence > after))
+        {
+            _pending[sequence].IsWaitLogged = true;
+            Failed.NoteSent(sequence);
+        }
     }
 
     /// <summary>Gives a message up before its delivery limit; false if it is not pending.</summary>

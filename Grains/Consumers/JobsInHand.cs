@@ -21,7 +21,8 @@ internal sealed class JobsInHand(TimeProvider time)
     /// <summary>The newest job that was ever noted, so that all later ones cost one comparison.</summary>
     private ulong _last;
 
-    private long Now => time.GetElapsedTime(_started).Ticks;
+    /// <summary>The ticks since this leader began.</summary>
+    public long Now => time.GetElapsedTime(_started).Ticks;
 
     /// <summary>Notes the jobs that a consumer of an earlier leader had delivered under a former filter. On the channel's worker.</summary>
     public void Inherit(SubscriptionState consumer)

@@ -229,6 +229,84 @@ public sealed class SplitQueueTests
         Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(wider, ConsumerIntent.Update)).Outcome);
     }
 
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("subject", false)]
+    [InlineData("subject", true)]
+    public async Task JobThatALostLeaderSentLast_StaysWithItsWorker(string order, bool hasThirdLeader)
+    {
+        var whole = Whole with { OrderBy = order, Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.CreateAsync(Other);
+        if (hasThirdLeader)
+        {
+            fixture.Lead();
+        }
+
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
+        await AnswerAsync(fixture, new(1));
+        await fixture.AssertMessagesAsync();
+    }
+
+    [Theory]
+    [InlineData("", 0, 11)]
+    [InlineData("", 11, 0)]
+    [InlineData("subject", 0, 11)]
+    [InlineData("subject", 11, 0)]
+    public async Task JobThatALostLeaderSentLast_GoesOnAfterOneAckWait(string order, int minutesBefore, int minutesAfter)
+    {
+        var whole = Whole with { OrderBy = order, Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
+        await fixture.Consumers.FindAsync("c");
+        fixture.Time.Advance(minutesBefore * Minute);
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.CreateAsync(Other);
+        await CountAfterAsync(fixture, minutesAfter * Minute);
+        Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("subject", false)]
+    public async Task JobsThatALostLeaderHadOnlyReserved_ComeAtOnceWithinTheLimit_AndHaveNotFailed(string order, bool hasThirdLeader)
+    {
+        var whole = Whole with { OrderBy = order, Address = "", MaxDeliveries = 1 };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.a.1", "s.a.2", "s.a.3", "s.a.4", "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a.*"], MaxPending = 3, Config = [1] }, ConsumerIntent.Update);
+        if (hasThirdLeader)
+        {
+            fixture.Lead();
+        }
+
+        // The job of the other subject takes one of the three places.
+        var consumer = (await fixture.Consumers.FindAsync("c"))!;
+        var before = (await consumer.InspectAsync()).DeliveryCount;
+        fixture.Time.Advance(Minute);
+        await consumer.PullAsync(Pull("next", batch: 10));
+        Assert.Equal([1UL, 2UL], (await fixture.Inboxes["next"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+        Assert.Equal(before + 2, (await consumer.InspectAsync()).DeliveryCount);
+        await consumer.AcknowledgeAsync([new(1), new(2)], isConfirmed: true);
+        Assert.Equal([1UL, 2UL, 3UL, 4UL], (await fixture.Inboxes["next"].ReceiveAsync(4)).Select(static arrival => arrival.Sequence));
+        Assert.Empty(fixture.Inboxes.GivenUp);
+    }
+
+    /// <summary>The log has the reservation of all jobs, but not that the first went out: the time for that report does not pass.</summary>
+    private static async Task<ConsumerFixture> LoseLeaderAfterOneJobAsync(ConsumerSettings whole, params string[] subjects)
+    {
+        var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        await fixture.PublishAsync(subjects);
+        await (await fixture.CreateAsync(whole)).PullAsync(Pull("first", batch: 1));
+        await fixture.Inboxes["first"].ReceiveAsync(1);
+        fixture.Lead();
+        Assert.Equal(0UL, await fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.LastSent));
+        return fixture;
+    }
+
+    private static PullOrder Pull(string inbox, int batch) => new(inbox, batch, MaxBytes: 0, Expires: default, HasToWait: true, Heartbeat: default);
+
     private static Task<ConsumerFixture> NarrowAsync(string order) => NarrowAsync(Whole with { OrderBy = order });
 
     private static async Task<ConsumerFixture> NarrowAsync(ConsumerSettings whole, ConsumerAck? answerBefore = null)
