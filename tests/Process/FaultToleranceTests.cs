@@ -59,6 +59,25 @@ public sealed class FaultToleranceTests
         await Programs.RunAsync(["env", $"ACTIVE={active.ProcessId}", "node", $"{NodePackages.Folder}/JetStream/standby.mjs", "all", $"{standby.Port}"]);
     }
 
+    /// <summary>As when a mount is lost. A standby that made the directory again would serve without the channels.</summary>
+    [Fact]
+    public async Task Standby_whose_directory_is_gone_says_so_and_takes_over_when_it_is_back()
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        var (real, mount) = (Directory.CreateDirectory(directory.File("real")).FullName, directory.File("mount"));
+        Directory.CreateSymbolicLink(mount, real);
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0) with { Directory = real });
+        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1) with { Directory = mount });
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        File.Delete(mount);
+        await standby.WaitForLogAsync("is gone, and this standby waits until it is back");
+        await active.KillAsync();
+        Directory.CreateSymbolicLink(mount, real);
+        await standby.WaitForLogAsync(Ready);
+    }
+
     /// <summary>
     /// Launch in which the second server dials the first. If both did, one of two connections would be closed a moment after the start, with its messages.
     /// </summary>

@@ -9,7 +9,8 @@ namespace Bayou.Storage.Disk;
 /// </summary>
 internal sealed class OwnerFile : IDisposable
 {
-    private const string Name = "OWNER";
+    public const string Name = "OWNER";
+
     private const string Asks = "wanted by ";
     private const string Has = "held by ";
 

@@ -8,7 +8,9 @@ public sealed class RealDisk : IDisk
     /// <summary>Environment variable for tests: set to 1, the disk behaves on Linux as it does on other systems.</summary>
     public const string PortableVariable = "BAYOU_PORTABLE_DISK";
 
-    private const string LockName = "LOCK";
+    /// <summary>The file that is locked.</summary>
+    public const string LockName = "LOCK";
+
     private const string BootFile = "/proc/sys/kernel/random/boot_id";
 
     private static readonly SystemCalls Calls = SystemCalls.Current;
@@ -62,7 +64,10 @@ public sealed class RealDisk : IDisk
         }
     }
 
-    /// <summary>Whether no server holds the directory's lock now.</summary>
+    /// <summary>The files by which a directory is kept from other servers. The lock is last, as it is the last to be deleted.</summary>
+    public static IReadOnlyList<string> ClaimNames { get; } = [OwnerFile.Name, LockName];
+
+    /// <summary>Whether no server holds the directory's lock now. False for a directory that is missing.</summary>
     public static bool IsFree(string root)
     {
         try

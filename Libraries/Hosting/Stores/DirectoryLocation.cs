@@ -9,11 +9,10 @@ namespace Bayou.Hosting.Stores;
 /// <summary>A store in a data directory or in memory.</summary>
 internal sealed class DirectoryLocation(ServerOptions options, FileBudget files) : StoreLocation
 {
-    private const string LockFile = "LOCK";
-
     /// <summary>The names that the directory had before this start made a store in it; null if it has made none.</summary>
     private HashSet<string>? _before;
     private bool _hadDirectory;
+    private bool _isGone;
 
     /// <inheritdoc cref="LoadResult.MayDeferStore"/>
     public bool MayDefer { get; init; }
@@ -56,7 +55,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
             }
         }
 
-        RemoveIfNew(LockFile);
+        RemoveIfNew(RealDisk.LockName);
         if (!_hadDirectory && !Directory.EnumerateFileSystemEntries(directory).Any())
         {
             Directory.Delete(directory);
@@ -81,7 +80,18 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         time,
         options.Peers is null ? DamagePolicy.Refuse : DamagePolicy.Report);
 
-    public override Task<bool> IsFreeAsync(CancellationToken cancellation) => Task.FromResult(RealDisk.IsFree(options.Streaming.Directory));
+    /// <summary>A missing directory is not free: it may be a mount that is lost, and a new store in its place would have no channels.</summary>
+    public override Task<bool> IsFreeAsync(CancellationToken cancellation)
+    {
+        var (directory, wasGone) = (options.Streaming.Directory, _isGone);
+        _isGone = !Directory.Exists(directory);
+        if (_isGone && !wasGone)
+        {
+            Notes.Add($"The data directory {Path.GetFullPath(directory)} is gone, and this standby waits until it is back");
+        }
+
+        return Task.FromResult(RealDisk.IsFree(directory));
+    }
 
     private void NoteChoice()
     {
@@ -130,7 +140,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     {
         var directory = options.Streaming.Directory;
         _hadDirectory = Directory.Exists(directory);
-        var hadLock = File.Exists(Path.Combine(directory, LockFile));
+        var hadLock = File.Exists(Path.Combine(directory, RealDisk.LockName));
         var disk = new RealDisk(directory, isShared: options.Streaming.FaultToleranceGroup.Length > 0, Notes.Add);
         StagedStore.Finish(directory, disk);
         if (SiloStore.Exists(disk))
@@ -146,7 +156,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
 
         if (!SourceStore.Exists(directory))
         {
-            _before = disk.List(string.Empty).Where(name => hadLock || name != LockFile).ToHashSet(StringComparer.Ordinal);
+            _before = disk.List(string.Empty).Where(name => hadLock || name != RealDisk.LockName).ToHashSet(StringComparer.Ordinal);
             return disk;
         }
 

@@ -13,13 +13,9 @@ internal sealed class StagedStore : IImportTarget
 {
     private const string Filling = "import.partial";
     private const string Filled = "import.complete";
-    private const string LockFile = "LOCK";
 
     /// <summary>Stands for <see cref="Filling"/> where a command fills an empty directory. No start can take that work up again.</summary>
     private const string Restoring = "restore.partial";
-
-    /// <summary>Stands in for the lock on a file system that other machines see.</summary>
-    private const string OwnerFile = "OWNER";
 
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     private const string IdentityFiles = "IDENT.";
@@ -76,7 +72,7 @@ internal sealed class StagedStore : IImportTarget
         var found = new DirectoryInfo(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)));
         var exists = found.Exists;
         var hasFiles = exists && found.EnumerateFileSystemInfos().Any(
-            static entry => entry.Name is not (LockFile or OwnerFile or Filling or Restoring or Filled or "lost+found"));
+            static entry => entry.Name is not (Filling or Restoring or Filled or "lost+found") && !RealDisk.ClaimNames.Contains(entry.Name));
         if (hasFiles || File.Exists(found.FullName))
         {
             throw new IOException($"{found.FullName} is not empty. An import or a restore needs an empty directory.");
@@ -130,7 +126,7 @@ internal sealed class StagedStore : IImportTarget
             return;
         }
 
-        var entries = filled.GetFileSystemInfos().Where(static entry => entry.Name is not (LockFile or OwnerFile));
+        var entries = filled.GetFileSystemInfos().Where(static entry => !RealDisk.ClaimNames.Contains(entry.Name));
         foreach (var step in entries.GroupBy(static entry => entry.Name.StartsWith(IdentityFiles, StringComparison.Ordinal)).OrderBy(static step => step.Key))
         {
             foreach (var entry in step)
@@ -176,10 +172,9 @@ internal sealed class StagedStore : IImportTarget
                 Discard();
 
                 // Deleted while it is held, so that it is no other process's lock yet.
-                if (_removes.Lock)
+                foreach (var name in _removes.Lock ? RealDisk.ClaimNames : [])
                 {
-                    File.Delete(Path.Combine(_directory, OwnerFile));
-                    File.Delete(Path.Combine(_directory, LockFile));
+                    File.Delete(Path.Combine(_directory, name));
                 }
             }
 
