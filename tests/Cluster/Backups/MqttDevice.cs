@@ -7,7 +7,6 @@ namespace Bayou.ClusterTests.Backups;
 /// <summary>A client of MQTT 3.1.1 with a lasting session, for short messages of QoS 1 on one topic.</summary>
 internal sealed class MqttDevice(Action<string> received) : IDisposable
 {
-    private const string Topic = "readings";
     private const byte Connect = 0x10;
     private const byte ConnAck = 0x20;
     private const byte Publish = 0x30;
@@ -16,6 +15,8 @@ internal sealed class MqttDevice(Action<string> received) : IDisposable
     private const byte SubAck = 0x90;
 
     private readonly TcpClient _client = new() { NoDelay = true };
+
+    public string Topic { get; set; } = "readings";
 
     /// <summary>Returns whether the server has the session.</summary>
     public async Task<bool> ConnectAsync(int port, string id, CancellationToken cancellation)

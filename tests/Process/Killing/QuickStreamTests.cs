@@ -22,9 +22,9 @@ public sealed class QuickStreamTests
         await using (var server = await site.StartBayouAsync())
         {
             await using var client = await ConnectAndCreateAsync(site);
-            Assert.InRange(await CountSyncsAsync(site, client, "FILE"), Count, long.MaxValue);
-            Assert.InRange(await CountSyncsAsync(site, client, "MEMORY"), 0, Count / 2);
-            Assert.InRange(await CountSyncsAsync(site, client, "ASYNC"), 0, Count / 2);
+            Assert.InRange(await CountSyncsAsync(server, client, "FILE"), Count, long.MaxValue);
+            Assert.InRange(await CountSyncsAsync(server, client, "MEMORY"), 0, Count / 2);
+            Assert.InRange(await CountSyncsAsync(server, client, "ASYNC"), 0, Count / 2);
             await server.KillAsync();
         }
 
@@ -70,8 +70,8 @@ public sealed class QuickStreamTests
         using var site = new Site("sync_interval: always");
         await using var server = await site.StartBayouAsync();
         await using var client = await ConnectAndCreateAsync(site);
-        Assert.InRange(await CountSyncsAsync(site, client, "MEMORY"), Count, long.MaxValue);
-        Assert.InRange(await CountSyncsAsync(site, client, "ASYNC"), Count, long.MaxValue);
+        Assert.InRange(await CountSyncsAsync(server, client, "MEMORY"), Count, long.MaxValue);
+        Assert.InRange(await CountSyncsAsync(server, client, "ASYNC"), Count, long.MaxValue);
     }
 
     [Fact]
@@ -112,20 +112,15 @@ public sealed class QuickStreamTests
     }
 
     /// <summary>Publishes one message after the other, and returns the number of syncs meanwhile.</summary>
-    private static async Task<long> CountSyncsAsync(Site site, NatsConnection client, string stream)
+    private static async Task<double> CountSyncsAsync(ServerProcess server, NatsConnection client, string stream)
     {
-        using var http = new HttpClient();
-        var before = await ReadAsync();
+        const string Syncs = "bayou_storage_journal_syncs_total";
+        var before = await server.ReadMetricAsync(Syncs);
         for (var i = 1; i <= Count; i++)
         {
             Assert.Equal(i, (await client.StoreAsync($"{stream}.a", "value")).Number("seq"));
         }
 
-        return await ReadAsync() - before;
-
-        async Task<long> ReadAsync() => long.Parse(
-            (await http.GetStringAsync(new Uri($"http://127.0.0.1:{site.MonitoringPort}/metrics"))).Split('\n')
-                .First(static line => line.StartsWith("bayou_storage_journal_syncs_total", StringComparison.Ordinal)).Split('}')[^1].Split(' ')[1],
-            CultureInfo.InvariantCulture);
+        return await server.ReadMetricAsync(Syncs) - before;
     }
 }
