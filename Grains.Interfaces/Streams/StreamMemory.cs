@@ -4,7 +4,11 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// <param name="Sources">How far it has copied other streams.</param>
 /// <param name="Schedules">The next times of the schedules that have fired.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamMemory")]
-public sealed record StreamMemory([property: Id(0)] SourceOffset[] Sources, [property: Id(1)] NextFiring[] Schedules);
+public sealed record StreamMemory([property: Id(0)] SourceOffset[] Sources, [property: Id(1)] NextFiring[] Schedules)
+{
+    /// <summary>The cluster whose groups the <see cref="Sources"/> name; empty from a leader of an older version.</summary>
+    [Id(2)] public Guid Cluster { get; init; }
+}
 
 /// <summary>The last sequence that a stream has copied from another one.</summary>
 /// <param name="Source">Key of the <see cref="StreamSource"/>.</param>

@@ -90,7 +90,7 @@ public sealed class BackupLoad(
         var held = await _loader.InspectAsync(new StreamQuestion(WantsMemory: end.Sources.Length > 0));
         Comparison.CompareLoaded(_wanted, end, held, digest);
         _wanted = Comparison.MakeRoom(_wanted, held, _largestLimit);
-        await PutSourcesAsync(end.Sources, held);
+        await PutSourcesAsync(end, held);
         foreach (var consumer in end.Consumers)
         {
             await _loader.PutConsumerAsync(consumer);
@@ -177,9 +177,9 @@ public sealed class BackupLoad(
         return next;
     }
 
-    private async Task PutSourcesAsync(SourceOffset[] sources, StreamStats held)
+    private async Task PutSourcesAsync(LoadEnd end, StreamStats held)
     {
-        if (!_wanted.IsCapturing || sources.Length == 0)
+        if (!_wanted.IsCapturing || end.Sources.Length == 0)
         {
             return;
         }
@@ -191,7 +191,9 @@ public sealed class BackupLoad(
             return;
         }
 
-        await _loader.PutSourcesAsync(Array.ConvertAll(sources, OriginGroups.Forget));
+        // A cluster gives no group number twice. A copy that forgot one here would take an earlier restore of its origin for news, and repeat all since.
+        var isOfThisCluster = end.Cluster != Guid.Empty && end.Cluster == held.Memory.Cluster;
+        await _loader.PutSourcesAsync(isOfThisCluster ? end.Sources : Array.ConvertAll(end.Sources, OriginGroups.Forget));
     }
 
     /// <summary>Switches the limits on while the stream is still closed, and counts what they leave. Returns the refusal of that change, if any.</summary>

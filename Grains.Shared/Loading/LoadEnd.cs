@@ -14,6 +14,9 @@ public sealed record LoadEnd(ulong LastSequence, long LastTimestamp)
     /// <summary>The stream's positions in the streams that it copies.</summary>
     public SourceOffset[] Sources { get; init; } = [];
 
+    /// <summary>The cluster that was backed up; empty if the backup does not say.</summary>
+    public Guid Cluster { get; init; }
+
     /// <summary>The consumers, each with the position at which it goes on: see <see cref="Resume"/>.</summary>
     public IEnumerable<ConsumerSettings> Consumers { get; init; } = [];
 

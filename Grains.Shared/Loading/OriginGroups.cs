@@ -17,4 +17,7 @@ public static class OriginGroups
     /// </summary>
     public static SourceOffset Forget(SourceOffset saved) =>
         saved.Sequence > 0 && saved.Source.EndsWith(Suffix, StringComparison.Ordinal) ? saved with { Sequence = Restored } : saved;
+
+    /// <summary>Whether this is such a mark of a copy that has not met its origin since.</summary>
+    public static bool IsForgotten(SourceOffset? mark) => mark is { Sequence: Restored, Source: { } key } && key.EndsWith(Suffix, StringComparison.Ordinal);
 }

@@ -93,28 +93,6 @@ public sealed class BackupAdministration(
 
     public Task ReleaseAsync(string backup) => backup.Length == 0 ? Task.CompletedTask : _holders.ReleaseAllAsync(backup);
 
-    /// <summary>
-    /// Orders copying streams before their origins. A restore into a running cluster goes backwards, so each copy finds its origin. And where nothing is
-    /// pinned, no copy is ahead of its origin.
-    /// </summary>
-    internal static IEnumerable<BackedUpChannel> CopiesFirst(List<BackedUpChannel> channels)
-    {
-        while (channels.Count > 0)
-        {
-            var origins = channels.SelectMany(static channel => channel.Origins).ToHashSet(StringComparer.Ordinal);
-            var rest = channels.FindAll(channel => origins.Contains(channel.StreamName));
-
-            // Streams that copy each other in a cycle cannot be ordered.
-            var isCircle = rest.Count == channels.Count;
-            foreach (var channel in isCircle ? rest : channels.Where(channel => !origins.Contains(channel.StreamName)))
-            {
-                yield return channel;
-            }
-
-            channels = isCircle ? [] : rest;
-        }
-    }
-
     private Task<Generation> FixAsync(string pattern, TimeSpan searchTime) =>
         new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern), searchTime).FixAsync();
 
@@ -164,7 +142,7 @@ public sealed class BackupAdministration(
             .ToList()));
         var head = MakeHead(level);
         head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
-        return new Generation { Head = head, Channels = { CopiesFirst(channels).Select(static channel => channel.ToRecord()) } };
+        return new Generation { Head = head, Channels = { CopyOrder.CopiesFirst(channels.Select(static channel => channel.ToRecord())) } };
     }
 
     private async Task<ReadOnlyMemory<byte>> CallAsync(string channel, Func<IChannelGrain, Task<BatchBytes?>> call) =>
@@ -180,10 +158,6 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
     /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null
         : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream with { Move = null }) };
-
-    /// <summary>The streams whose messages this one copies.</summary>
-    public IEnumerable<string> Origins => Placement.Stream is not { } stream ? []
-        : (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal).Select(origin => origin.KeyBeside(stream.Name));
 
     public SavedChannel ToRecord() => new()
     {

@@ -63,7 +63,7 @@ public sealed class BackupRepository(IBackupFolder folder)
     private async Task<AddedGeneration> AddUnderLockAsync(IBackupSource source, string pattern, int keep, Action<string> warn)
     {
         var names = await ListAsync();
-        var former = names.Length == 0 ? null : await TryOpenAsync(names[^1], warn);
+        var former = await OpenNewestSoundAsync(names, warn);
         if (former is not null && former.Content.Pattern != pattern)
         {
             throw new IOException($"This place has backups of \"{former.Content.Pattern}\", which those of \"{pattern}\" would push out. Name another place.");
@@ -158,6 +158,24 @@ public sealed class BackupRepository(IBackupFolder folder)
             warn(exception.Message);
             return null;
         }
+    }
+
+    /// <summary>Passes over damaged generations. One that is only not read fails the backup, which could otherwise push it out with nothing.</summary>
+    private async Task<SavedGeneration?> OpenNewestSoundAsync(string[] names, Action<string> warn)
+    {
+        foreach (var name in Enumerable.Reverse(names))
+        {
+            try
+            {
+                return await OpenAsync(name);
+            }
+            catch (IOException exception) when (exception is not BackupNotReadException)
+            {
+                warn(exception.Message);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>The newest generation without a fault, and the newest that is of one moment too. Worse ones must not push these out.</summary>

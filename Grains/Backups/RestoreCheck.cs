@@ -24,6 +24,7 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
     private readonly List<string> _refusals = [];
     private readonly List<BackupRemark> _remarks = [];
     private readonly List<string> _notes = [];
+    private readonly List<string> _closedCopies = [];
     private readonly List<ChannelSize> _sizes = [];
     private PayloadCipher? _cipher;
     private bool _checksPayloads;
@@ -38,7 +39,10 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
     public IReadOnlyList<BackupRemark> Remarks => _remarks;
 
     /// <summary>Sentences about what limits would remove, and about what could not be checked.</summary>
-    public IReadOnlyList<string> Notes => _notes;
+    public IReadOnlyList<string> Notes => [.. _notes, .. _closedCopies];
+
+    /// <summary>Those of them that name the copies of a live migration, which come back closed.</summary>
+    public IReadOnlyList<string> ClosedCopies => _closedCopies;
 
     public IReadOnlyList<ChannelSize> Sizes => _sizes;
 
@@ -49,6 +53,11 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
     internal string Conditions => FormattableString.Invariant($"{_keys} {_channel!.ExpiredBefore}");
 
     public void Dispose() => _cipher?.Dispose();
+
+    /// <summary>Says that the server has another id of its streaming cluster than a backup; null if it has the same, or is not known.</summary>
+    public string? FindOtherId(string clusterId) => target.Streaming is { ClusterId: var id } && id != clusterId
+        ? $"The server's cluster id would be \"{id}\", and that of the backup is \"{clusterId}\": configure the same one (-cid)."
+        : null;
 
     /// <summary>Says why the metadata have not created a channel of a new store; null if they have.</summary>
     internal static string? FindRefusal(string channel, MetadataResult created) => created is { Error: null, StreamOutcome: StreamOutcome.Done }
@@ -64,6 +73,7 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
             return;
         }
 
+        _refusals.AddRange(FindOtherId(BackupReader.ClusterIdOf(head)) is { } other ? [other] : []);
         _cipher = target.CreateCipher?.Invoke();
         if (target.CreateCipher is null && !head.KeyFingerprint.IsEmpty)
         {
@@ -86,6 +96,11 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
         if (FindRefusal(creation.Name, _metadata.Apply(new MetadataCommand { CreateChannel = creation })) is { } refusal)
         {
             _refusals.Add(refusal);
+        }
+
+        if (stream?.Phase == StreamPhase.Migrating)
+        {
+            _closedCopies.Add($"The stream {stream.Name} was still being copied from another server. It stays closed until \"bayou mirror finish\".");
         }
 
         var limits = LimitsOf(creation.Name, stream);

@@ -37,6 +37,11 @@ public sealed class SavedGeneration
 
     internal Generation Content { get; }
 
+    /// <summary>The streams of the backup that a selection leaves out.</summary>
+    private IEnumerable<SavedChannel> Unselected { get; init; } = [];
+
+    private IEnumerable<SavedChannel> InOrderOfRestores => CopyOrder.CopiesFirst(Content.Channels.Reverse());
+
     /// <summary>Narrows it down to an account, to a stream or channel, or to both.</summary>
     /// <exception cref="IOException">It has no such thing.</exception>
     public SavedGeneration Select(string? account, string? stream)
@@ -53,8 +58,7 @@ public sealed class SavedGeneration
     /// <exception cref="IOException">The cluster has a part of one, from a restore that is not finished.</exception>
     public async Task<(SavedGeneration Missing, SavedGeneration Existing)> CompareAsync(IBackupSource cluster)
     {
-        var present = Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels
-            .ToLookup(static channel => channel.Stream, StringComparer.Ordinal);
+        var present = (await ListAsync(cluster)).ToLookup(static channel => channel.Stream, StringComparer.Ordinal);
         return Content.Channels.SelectMany(Rivals).FirstOrDefault(static rival => rival.IsUnfinished) is { } unfinished
             ? throw new IOException($"An earlier restore of {unfinished.Stream} is not finished. If it has broken off, delete the stream.")
             : (Where(channel => !Rivals(channel).Any()), Where(channel => Rivals(channel).Any()));
@@ -64,9 +68,25 @@ public sealed class SavedGeneration
             present[saved.Stream].Where(other => other.Name == saved.Name || !other.Creation.IsEmpty || !saved.Creation.IsEmpty);
     }
 
-    /// <summary>Each stream on its own; origins come before the streams that copy them.</summary>
-    public IEnumerable<SavedGeneration> Split() => Content.Channels.Reverse()
-        .Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
+    /// <summary>Each stream on its own, in the order of a restore into a running cluster.</summary>
+    public IEnumerable<SavedGeneration> Split() =>
+        InOrderOfRestores.Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
+
+    /// <summary>Returns a sentence for each stream that would drop the messages of a copy which is not restored with it.</summary>
+    /// <exception cref="IOException">Such a copy is restored too, but cannot come first.</exception>
+    public async Task<List<string>> FindUnservedCopiesAsync(IBackupSource cluster)
+    {
+        if (CopyOrder.FindUnserved(InOrderOfRestores, absent: []).FirstOrDefault() is ({ } origin, { } copy))
+        {
+            throw new IOException(
+                $"Streams copy each other in a circle, and {origin} would drop what it keeps for {copy}. Nothing was changed. Restore into a new store.");
+        }
+
+        var present = (await ListAsync(cluster)).Concat(Content.Channels).Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
+        return [.. CopyOrder.FindUnserved(Content.Channels, Unselected.Where(channel => !present.Contains(channel.Stream)))
+            .Where(pair => !present.Contains(pair.Copy))
+            .Select(static pair => $"Stream {pair.Origin} may drop the messages that it keeps for {pair.Copy}, unless you restore {pair.Copy} first.")];
+    }
 
     /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that is damaged.</summary>
     /// <param name="results">What was found for pieces of other generations, which are not read again.</param>
@@ -147,8 +167,14 @@ public sealed class SavedGeneration
         await BackupPartHeader.WriteAsync(target, BackupPart.End, new Generation { Remarks = { Content.Remarks } }.ToByteArray(), cancellation);
     }
 
+    private static async Task<IEnumerable<SavedChannel>> ListAsync(IBackupSource cluster) =>
+        Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels;
+
     private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
-        new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) }, Remarks = { Content.Remarks } });
+        new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) }, Remarks = { Content.Remarks } })
+        {
+            Unselected = Unselected.Concat(Content.Channels.Where(channel => !isWanted(channel))),
+        };
 
     private async Task<ReadOnlyMemory<byte>> ReadStateAsync(SavedChannel channel) =>
         channel.StatePiece is { } large ? await _read(channel, large) : channel.State.Memory;

@@ -189,7 +189,7 @@ public sealed partial class ImportWriter
     private static void MarkRestored(ChannelStateMachine machine, GroupId group)
     {
         var forgotten = machine.Sources.Select(static at => OriginGroups.Forget(new SourceOffset(at.Key, at.Value)))
-            .Where(static at => at.Sequence == OriginGroups.Restored).Select(static at => new SourcePosition { Source = at.Source, Sequence = at.Sequence });
+            .Where(OriginGroups.IsForgotten).Select(static at => new SourcePosition { Source = at.Source, Sequence = at.Sequence });
         var remains = new Remains { Sources = { new RestoreMark(group.Value, machine.LastSequence).ToRecords(), forgotten } };
         machine.Apply(new ChannelCommand { Trim = new Trim { Remains = remains } });
     }

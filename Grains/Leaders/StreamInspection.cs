@@ -24,7 +24,8 @@ internal static class StreamInspection
         var sources = question.WantsMemory && channel.Stream is not null ? await channel.ReadSourcesAsync() : null;
         var stats = await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
         {
-            Memory = sources is null ? null : new(sources, [.. machine.Schedules.ToRecords().Select(static time => new NextFiring(time.Sequence, time.Next))]),
+            Memory = sources is null ? null
+                : new(sources, [.. machine.Schedules.ToRecords().Select(static time => new NextFiring(time.Sequence, time.Next))]) { Cluster = host.Cluster },
         });
         stats = WithFirstTime(stats, channel);
         if (question.ConsumerLimit > 0)

@@ -21,13 +21,17 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
 
     /// <summary>Reads a page, or runs an action.</summary>
     public Task<AdminAnswer> AskAsync<TRequest>(Operation<TRequest> operation, TRequest request, CancellationToken cancellation)
+        where TRequest : class => AskAsync(operation, request, usualTimeout: null, cancellation);
+
+    /// <summary>The same for an action that takes longer than others. A timeout that the user has named still holds.</summary>
+    public Task<AdminAnswer> AskAsync<TRequest>(Operation<TRequest> operation, TRequest request, TimeSpan? usualTimeout, CancellationToken cancellation)
         where TRequest : class => LimitAsync(
             async limit =>
             {
                 var (status, body) = await connection.SendAsync(operation, operation.Write(request), limit);
                 return await ReadAsync(status, body, limit);
             },
-            timeout ?? UsualTimeout,
+            timeout ?? usualTimeout ?? UsualTimeout,
             cancellation);
 
     /// <summary>Returns either a stream of the download or the server's refusal. The timeout ends when the download begins.</summary>

@@ -40,6 +40,9 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         return command;
     }
 
+    /// <summary>Before it answers the last portion, the server reads the whole stream back and creates its consumers.</summary>
+    private static TimeSpan TimeoutAfter(long sentBytes) => TimeSpan.FromMinutes(1) + TimeSpan.FromSeconds(sentBytes / 100_000);
+
     private static async Task<AdminAnswer> SendAsync(AdminClient client, SavedGeneration stream, CancellationToken cancellation)
     {
         await using var backup = GenerationStream.Open(stream, isStateFirst: true);
@@ -48,7 +51,8 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         var offset = 0L;
         while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)
         {
-            answer = await client.AskAsync(Operations.Restore, new RestorePortion { Id = id, Offset = offset, Base64 = portion[..count] }, cancellation);
+            var request = new RestorePortion { Id = id, Offset = offset, Base64 = portion[..count] };
+            answer = await client.AskAsync(Operations.Restore, request, TimeoutAfter(offset), cancellation);
             offset += count;
             if (!answer.IsSuccess)
             {
@@ -77,12 +81,13 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         }
 
         await SubjectConflicts.RequireNoneAsync(missing, cluster);
+        var unserved = await missing.FindUnservedCopiesAsync(cluster);
 
         // Keys and limits are the server's to check.
         using var check = new RestoreCheck(new RestoreTarget(console.Time.GetUtcNow()));
         await BackupPlace.RequireWholeAsync(missing, check, console.Output);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
-        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks));
+        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. unserved, .. check.ClosedCopies]));
         foreach (var stream in missing.Split())
         {
             await console.Output.WriteAsync(parse.GetValue(console.DryRun)

@@ -59,9 +59,9 @@ internal static class RestoreCommand
         var backup = file is null ? null : new BackupReader(file, check: check);
         var (clusterId, takenAt) = backup is null ? (generation!.ClusterId, generation.TakenAt) : (backup.ClusterId, backup.TakenAt);
         await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{clusterId}\", of {takenAt:u}"));
-        if (clusterId != options.Streaming.ClusterId)
+        if (check.FindOtherId(clusterId) is { } refusal)
         {
-            throw new IOException($"The server's cluster id would be \"{options.Streaming.ClusterId}\": configure the same one (-cid).");
+            throw new IOException(refusal);
         }
 
         // A generation may take hours to download, so all that can be refused without it comes first.

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -32,12 +33,16 @@ internal sealed record ArchivedMemory
 
     public SourceOffset[] Sources { get; init => field = value ?? []; } = [];
 
+    /// <inheritdoc cref="StreamMemory.Cluster"/>
+    public Guid Cluster { get; init; }
+
     public NextFiring[] Schedules { get; init => field = value ?? []; } = [];
 
     /// <inheritdoc cref="Protocol.OwnWindow"/>
     public bool? OwnWindow { get; init; }
 
-    public bool IsValid => Array.TrueForAll(Sources, static place => place is { Source.Length: > 0, Sequence: < long.MaxValue })
+    public bool IsValid =>
+        Array.TrueForAll(Sources, static place => place is { Source.Length: > 0, Sequence: < long.MaxValue } || OriginGroups.IsForgotten(place))
         && Array.TrueForAll(Schedules, static firing => firing is not null);
 
     public static InvalidDataException Damaged() => new("the memory of the stream is damaged");

@@ -316,6 +316,7 @@ internal sealed partial class StreamRestores(
         {
             Messages = long.CreateSaturating(restore.State.Messages),
             Sources = backup.Memory?.Sources ?? [],
+            Cluster = backup.Memory?.Cluster ?? Guid.Empty,
             Consumers = backup.Consumers.Select(saved => Resume(saved.Key, saved.Value)),
             Durables = backup.Channel?.Durables ?? [],
         };

@@ -153,7 +153,13 @@ internal sealed class StreamSnapshots(
 
             if (stats?.Memory is { } memory)
             {
-                backup.Add(new ArchivedMemory { Sources = memory.Sources, Schedules = memory.Schedules, OwnWindow = OwnWindow.Read(stream) });
+                backup.Add(new ArchivedMemory
+                {
+                    Sources = memory.Sources,
+                    Cluster = memory.Cluster,
+                    Schedules = memory.Schedules,
+                    OwnWindow = OwnWindow.Read(stream),
+                });
                 await SendGoneIdsAsync(stream, last, backup, chunks);
             }
 

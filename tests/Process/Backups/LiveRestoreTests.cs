@@ -155,16 +155,87 @@ public sealed class LiveRestoreTests
         await server.AdministerAsync($"restore --from {late} --skip-existing");
         await using var nats = await NatsConnection.ConnectAsync(server.Port);
         await PublishAndAwaitAsync(nats, count: 5, copied: 9);
+    }
 
-        static async Task PublishAndAwaitAsync(NatsConnection nats, int count, int copied)
+    [Fact]
+    public async Task Stream_of_interest_keeps_what_its_source_has_yet_to_copy()
+    {
+        const string Source = """{"name":"S","sources":[{"name":"ORIGIN"}],"discard":"new","max_msgs":2}""";
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await using var server = await StartAsync(directory.File("data"));
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.ORIGIN", """{"name":"ORIGIN","retention":"interest"}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", Source);
+        await nats.AskJetStreamAsync("CONSUMER.CREATE.ORIGIN.c", """{"stream_name":"ORIGIN","config":{"durable_name":"c","ack_policy":"explicit"}}""");
+        await PublishAndAwaitAsync(nats, count: 10, copied: 2);
+        var inbox = nats.Subscribe(UniqueName.Inbox());
+        nats.Publish("$JS.API.CONSUMER.MSG.NEXT.ORIGIN.c", "10"u8, inbox.Subject);
+        for (var i = 0; i < 10; i++)
         {
-            for (var i = 0; i < count; i++)
-            {
-                await nats.RequestAsync("ORIGIN", "later"u8);
-            }
-
-            await ConfiguredServers.UntilAsync(() => DescribeAsync(nats), info => info.GetProperty("state").GetProperty("messages").GetInt32() == copied);
+            await nats.RequestAsync((await inbox.NextAsync()).ReplyTo, "+ACK"u8);
         }
+
+        await server.AdministerAsync($"backup {file}");
+        await DeleteAsync(nats, "ORIGIN", "S");
+
+        await server.AdministerAsync($"restore --from {file}");
+        Assert.InRange(await CountAsync(nats, "ORIGIN"), 8, 10);
+        await nats.AskJetStreamAsync("STREAM.UPDATE.S", Source.Replace(":2", ":10", StringComparison.Ordinal));
+        await PublishAndAwaitAsync(nats, count: 0, copied: 10);
+    }
+
+    [Theory]
+    [InlineData("\"sources\":[{\"name\":\"ORIGIN\"}]", false)]
+    [InlineData("\"mirror\":{\"name\":\"ORIGIN\"}", true)]
+    public async Task Copy_repeats_nothing_of_an_origin_that_was_restored_long_before(string copies, bool isSnapshot)
+    {
+        using var directory = new TemporaryDirectory();
+        var (early, late) = (directory.File("early"), directory.File("late"));
+        await using var server = await StartAsync(directory.File("data"));
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.ORIGIN", """{"name":"ORIGIN"}""");
+        await nats.RequestAsync("ORIGIN", "saved"u8);
+        await server.AdministerAsync($"backup {early}");
+        await DeleteAsync(nats, "ORIGIN");
+        await server.AdministerAsync($"restore --from {early}");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", $$"""{"name":"S",{{copies}}}""");
+        await PublishAndAwaitAsync(nats, count: 3, copied: 4);
+        await server.AdministerAsync($"backup {late}");
+        var snapshots = await new Inventory(nats, "").SaveStreamsAsync();
+        await DeleteAsync(nats, "S");
+
+        await (isSnapshot
+            ? new Inventory(nats, "").RestoreStreamsAsync(snapshots[1..], copies: [])
+            : server.AdministerAsync($"restore --from {late} --stream S"));
+        await nats.RequestAsync("ORIGIN", "last"u8);
+        await ConfiguredServers.UntilAsync(
+            () => nats.AskJetStreamAsync("STREAM.MSG.GET.S", """{"last_by_subj":"ORIGIN"}"""),
+            static found => found.GetProperty("message").GetProperty("data").GetBytesFromBase64().AsSpan().SequenceEqual("last"u8));
+        Assert.Equal(5, await CountAsync(nats, "S"));
+    }
+
+    [Fact]
+    public async Task Snapshot_of_a_restored_copy_that_has_not_met_its_origin_can_be_restored()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await using (var lost = await StartAsync(directory.File("lost")))
+        {
+            await using var before = await NatsConnection.ConnectAsync(lost.Port);
+            await before.AskJetStreamAsync("STREAM.CREATE.ORIGIN", """{"name":"ORIGIN"}""");
+            await before.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","sources":[{"name":"ORIGIN"}]}""");
+            await PublishAndAwaitAsync(before, count: 1, copied: 1);
+            await lost.AdministerAsync($"backup {file}");
+        }
+
+        await using var server = await StartAsync(directory.File("new"));
+        await server.AdministerAsync($"restore --from {file} --stream S");
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var snapshots = await new Inventory(nats, "").SaveStreamsAsync();
+        await DeleteAsync(nats, "S");
+        await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
+        Assert.Equal(1, await CountAsync(nats, "S"));
     }
 
     [Fact]
@@ -185,6 +256,27 @@ public sealed class LiveRestoreTests
         await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
         await server.WaitForLogAsync("It has messages that are older than its max_age");
     }
+
+    private static async Task PublishAndAwaitAsync(NatsConnection nats, int count, int copied)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            await nats.RequestAsync("ORIGIN", "later"u8);
+        }
+
+        await ConfiguredServers.UntilAsync(() => CountAsync(nats, "S"), messages => messages == copied);
+    }
+
+    private static async Task DeleteAsync(NatsConnection nats, params string[] streams)
+    {
+        foreach (var stream in streams)
+        {
+            await nats.AskJetStreamAsync($"STREAM.DELETE.{stream}");
+        }
+    }
+
+    private static async Task<int> CountAsync(NatsConnection nats, string stream) =>
+        (await nats.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state").GetProperty("messages").GetInt32();
 
     private static Task<JsonElement> DescribeAsync(NatsConnection nats) => nats.AskJetStreamAsync("STREAM.INFO.S");
 

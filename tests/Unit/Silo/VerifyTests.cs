@@ -64,6 +64,25 @@ public sealed class VerifyTests : IDisposable
         Expect(1, await RestoreAsync(), "The stream T cannot be created");
     }
 
+    [Theory]
+    [MemberData(nameof(Generations))]
+    public async Task OtherClusterId_IsRefused(string? generation)
+    {
+        await new SampleBackup().Add(SampleBackup.Stream("S"), New).SaveAsync(Place, generation);
+        Configure("streaming { id: other }");
+
+        Expect(1, await VerifyAsync("--config", Configuration), "refused", "configure the same one");
+        Expect(1, await RestoreAsync(), "configure the same one");
+    }
+
+    [Fact]
+    public async Task CopyOfALiveMigration_IsNamed()
+    {
+        await new SampleBackup().Add(SampleBackup.Stream("S").ForMove(), New).SaveAsync(Place, generation: null);
+
+        Expect(0, await VerifyAsync(), "good", "The stream S was still being copied");
+    }
+
     [Fact]
     public async Task FileOfANewerVersion_IsNotGood()
     {

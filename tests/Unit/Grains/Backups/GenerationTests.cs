@@ -25,6 +25,7 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     private bool _failsToRead;
     private bool _hasOlderServer;
     private int _failingPin;
+    private string? _unreadable;
 
     [Theory]
     [InlineData(true)]
@@ -50,6 +51,20 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
         var added = await AddAsync();
         Assert.Equal("The channel cache is missing: its server is down.", Assert.Single(added.Generation.Remarks).Text);
         Assert.Equal((0, "orders"), (added.Removed, Assert.Single(added.Generation.Streams)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task NewestGenerationThatIsDamagedOrNotRead_LetsNoOtherPatternPushItOut(bool isDamaged)
+    {
+        var repository = new BackupRepository(this);
+        await repository.AddAsync(this, ">", keep: 2, static _ => { });
+        var newest = $"generations/{(await repository.AddAsync(this, ">", keep: 2, static _ => { })).Generation.Name}";
+        _files[newest][0] ^= (byte)(isDamaged ? 1 : 0);
+        _unreadable = isDamaged ? null : newest;
+        await Assert.ThrowsAnyAsync<IOException>(() => repository.AddAsync(this, "orders", keep: 1, static _ => { }));
+        Assert.Equal(2, _files.Keys.Count(static name => name.StartsWith("generations", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -150,7 +165,8 @@ public sealed class GenerationTests : IBackupSource, IBackupFolder, IAsyncDispos
     Task<Dictionary<string, long>> IBackupFolder.ListAsync(string folder) => Task.FromResult(_files
         .Where(file => file.Key.StartsWith(folder, StringComparison.Ordinal)).ToDictionary(static file => file.Key, static file => file.Value.LongLength));
 
-    Task<byte[]?> IBackupFolder.ReadAsync(string name) => Task.FromResult(_files.GetValueOrDefault(name));
+    Task<byte[]?> IBackupFolder.ReadAsync(string name) =>
+        name == _unreadable ? throw new IOException("The download broke off.") : Task.FromResult(_files.GetValueOrDefault(name));
 
     Task IBackupFolder.WriteAsync(string name, ReadOnlyMemory<byte> bytes) => Task.FromResult(_files[name] = bytes.ToArray());
 

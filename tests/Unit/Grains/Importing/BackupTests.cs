@@ -233,7 +233,8 @@ public sealed class BackupTests : IDisposable
         [
             Channel("A"), Channel("ALL", "A", "B"), Channel("B"), Channel("COPY", "ALL"), Channel("ONE", "TWO"), Channel("TWO", "ONE"),
         ];
-        Assert.Equal(["COPY", "ALL", "A", "B", "ONE", "TWO"], BackupAdministration.CopiesFirst([.. channels]).Select(static channel => channel.StreamName));
+        var ordered = CopyOrder.CopiesFirst(channels.Select(static channel => channel.ToRecord()));
+        Assert.Equal(["COPY", "ALL", "A", "B", "ONE", "TWO"], ordered.Select(static channel => channel.Stream));
 
         static BackedUpChannel Channel(string name, params string[] sources) => new($"*{name}", new(new GroupId(1), [], [], Wanted: 1)
         {
