@@ -558,6 +558,7 @@ internal sealed partial class ChannelConsumers(
             if (await NumberOfAsync(settings.Name) is { } number)
             {
                 var record = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo);
+                record.UnsureJobs.Add(delivery.Jobs?.ListUnsure(settings.Name) ?? []);
                 await channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
             }
 

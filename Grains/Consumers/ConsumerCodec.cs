@@ -21,11 +21,13 @@ internal static partial class ConsumerCodec
     [MapperIgnoreSource(nameof(ConsumerSettings.StartDeliveries))]
     [MapperIgnoreSource(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreSource(nameof(ConsumerSettings.TakesOver))]
+    [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureJobs))]
     public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
 
     [MapProperty(nameof(ConsumerRecord.AckPolicy), nameof(ConsumerSettings.Acks))]
     [MapperIgnoreSource(nameof(ConsumerRecord.NewestUntil))]
     [MapperIgnoreSource(nameof(ConsumerRecord.PassedTo))]
+    [MapperIgnoreSource(nameof(ConsumerRecord.UnsureJobs))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.Start))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartAfter))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartTime))]

@@ -105,56 +105,43 @@ internal sealed partial class ConsumerDelivery
     private List<ulong> FindGivenUpJobsBeside(SubjectFilter? filter) =>
         IsOfWorkQueue && HasDeadLetters ? [.. _plan.Failed.GivenUp.Where(sequence => IsBeside(filter, sequence))] : [];
 
-    /// <summary>The jobs that a new filter leaves out, and that a worker may have from a lost leader although the log shows only their reservation.</summary>
-    private List<ulong> FindUnsureJobsBeside(SubjectFilter? filter)
+    /// <summary>
+    /// Notes the jobs that a new filter leaves out, and that a worker may have from a lost leader although the log shows only their reservation. They do not
+    /// become pending: most were never sent, and must neither fill this consumer's places nor count as failed.
+    /// </summary>
+    private void ShareUnsureJobs(SubjectFilter? filter)
     {
-        List<ulong> unsure = [];
-        if (!IsOfWorkQueue || Settings.Acks != ConsumerAcks.Explicit || Jobs is not { } jobs || jobs.Now > _plan.FirstWait)
-        {
-            return unsure;
-        }
-
-        var last = Math.Min(_plan.MaybeSent, Channel.LastSequence);
-        for (var sequence = 0UL; _order is { } order && order.TryFindInherited(sequence + 1, out sequence) && sequence <= last;)
-        {
-            unsure.Add(sequence);
-        }
-
-        for (var sequence = _plan.LastSent; _selection.TryFindNext(sequence, last, out sequence);)
-        {
-            unsure.Add(sequence);
-        }
-
-        return unsure.FindAll(sequence => IsBeside(filter, sequence) && !IsBeside(_filter, sequence));
-    }
-
-    /// <summary>Makes such jobs pending as if the log had their deliveries. The position passes the jobs between them, which stay due.</summary>
-    private void AssumeSent(List<ulong> unsure)
-    {
-        if (unsure.Count == 0)
+        if (!IsOfWorkQueue || Settings.Acks != ConsumerAcks.Explicit || Jobs is not { } jobs)
         {
             return;
         }
 
-        var before = _plan.LastSent;
-        Inherit(unsure[^1]);
-        foreach (var sequence in unsure)
+        var unsure = jobs.Now < _plan.FirstWait ? ListMaybeSent().Where(sequence => IsBeside(filter, sequence) && !IsBeside(_filter, sequence)) : [];
+        jobs.ChangeUnsure(Settings.Name, keeps: sequence => IsBeside(filter, sequence) && !Channel.IsDeleted(sequence), unsure, _plan.FirstWait);
+    }
+
+    /// <summary>The jobs that an earlier leader may have sent, and that have no ack wait here.</summary>
+    private IEnumerable<ulong> ListMaybeSent()
+    {
+        var (last, keys) = (Math.Min(_plan.MaybeSent, Channel.LastSequence), new HashSet<ulong>());
+        foreach (var sequence in _plan.FindUnacknowledged(_plan.IsInherited))
         {
-            if (_order is { } order)
-            {
-                // Only the first pending message of a key can have been sent.
-                if (_keys!.FindHash(sequence) is not { } key || order.IsBusy(key))
-                {
-                    continue;
-                }
-
-                AdoptInherited(order, sequence);
-            }
-
-            _plan.AssumeSent(sequence, Now);
+            yield return sequence;
         }
 
-        _plan.LogAsDue(after: before);
+        // Only the first pending message of a key can have been sent.
+        for (var sequence = 0UL; _order is { } order && order.TryFindInherited(sequence + 1, out sequence) && sequence <= last;)
+        {
+            if (_keys!.FindHash(sequence) is { } key && !order.IsBusy(key) && keys.Add(key))
+            {
+                yield return sequence;
+            }
+        }
+
+        for (var sequence = _plan.LastSent; _selection.TryFindNext(sequence, last, out sequence);)
+        {
+            yield return sequence;
+        }
     }
 
     private void ShareJobsInHand()
@@ -175,13 +162,15 @@ internal sealed partial class ConsumerDelivery
             isFinished = true;
         }
 
-        if (isFinished)
+        var isUnsure = jobs.IsUnsure(Settings.Name, ack.Sequence);
+        if (isFinished || (isUnsure && (ack.Meaning == AckMeaning.Done || (ack.Meaning == AckMeaning.Ended && !HasDeadLetters))))
         {
             jobs.Finish(Settings.Name, ack.Sequence);
         }
         else if (ack.Meaning != AckMeaning.Done)
         {
-            jobs.Renew(Settings.Name, ack.Sequence, _plan.FindAckDeadline(ack.Sequence) - Now);
+            var left = isUnsure && ack.Meaning == AckMeaning.Progress ? _plan.FirstWait : _plan.FindAckDeadline(ack.Sequence) - Now;
+            jobs.Renew(Settings.Name, ack.Sequence, left);
         }
     }
 

@@ -190,7 +190,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             return $"a key waits for the dead letter of job {waitedFor}, which the new filter leaves out; send it again or drop it first";
         }
 
-        AssumeSent(FindUnsureJobsBeside(filter));
+        ShareUnsureJobs(filter);
         (_isHeld, _filter, HadLeftJobs) = (true, filter, _leftJobs is { Count: > 0 });
         Pass(_searchedTo);
         PassedTo = Math.Max(PassedTo, _plan.LastSent);

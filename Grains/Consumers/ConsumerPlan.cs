@@ -226,12 +226,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public ulong Ahead(ulong count) => Selection?.Ahead(LastSent, count) ?? LastSent + count;
 
-    /// <summary>The next message that is due for redelivery. One that has not failed may be going out for the first time, and so waits for room.</summary>
+    /// <summary>The next message that is due for redelivery.</summary>
     public bool TryPeekAgain(out ulong sequence)
     {
         sequence = _again.Min.Sequence;
-        return _again.Count > 0 && (_settings.MaxPending <= 0 || _pending.Count - _again.Count < _settings.MaxPending
-            || _pending[sequence].Number > 0 || Failed.CountOf(sequence) > 0);
+        return _again.Count > 0;
     }
 
     /// <summary>The delivery count that a message will have at its next delivery.</summary>
@@ -294,28 +293,15 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         Queue(sequence, deliveries: 1);
     }
 
+    /// <summary>Whether a message is queued since an earlier leader has sent it, and has not been sent again.</summary>
+    public bool IsInherited(ulong sequence) =>
+        _pending.TryGet(sequence, out var sent) && sent is { Deliveries: 1, Number: 0, DueAt: DeliveryPump.Never } && Failed.CountOf(sequence) == 0;
+
     /// <summary>Makes a message pending that is not, with its deliveries so far, and queues it for the next one.</summary>
     public void Queue(ulong sequence, uint deliveries)
     {
         Keep(sequence, new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never });
         _again.Add((0, sequence));
-    }
-
-    /// <summary>Gives a queued message the ack wait of a delivery that an earlier leader may have made.</summary>
-    public void AssumeSent(ulong sequence, long now)
-    {
-        WaitNoMore(sequence);
-        Keep(sequence, new Sent { Deliveries = 1, DueAt = now + FirstWait });
-    }
-
-    /// <summary>Has the log show the queued messages after a sequence as due. Otherwise the next leader would count a failed delivery for each.</summary>
-    public void LogAsDue(ulong after)
-    {
-        foreach (var (_, sequence) in _again.Where(queued => queued.Sequence > after))
-        {
-            _pending[sequence].IsWaitLogged = true;
-            Failed.NoteSent(sequence);
-        }
     }
 
     /// <summary>Gives a message up before its delivery limit; false if it is not pending.</summary>
@@ -528,8 +514,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private void Wait(ulong sequence, long now, long wait)
     {
         ref var sent = ref _pending[sequence];
-        if (!Unsafe.IsNullRef(ref sent) && sent.DueAt != DeliveryPump.Never)
+        if (!Unsafe.IsNullRef(ref sent) && (sent.DueAt != DeliveryPump.Never || IsInherited(sequence)))
         {
+            WaitNoMore(sequence);
             Reschedule(sequence, ref sent, now + wait);
         }
     }

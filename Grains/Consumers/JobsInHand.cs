@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Channels;
+using JobTable = System.Collections.Concurrent.ConcurrentDictionary<string, System.Collections.Concurrent.ConcurrentDictionary<ulong, long>>;
 
 namespace Bayou.Grains.Consumers;
 
@@ -16,7 +17,10 @@ internal sealed class JobsInHand(TimeProvider time)
     private readonly long _started = time.GetTimestamp();
 
     /// <summary>The ends of the ack waits, by consumer and sequence.</summary>
-    private readonly ConcurrentDictionary<string, ConcurrentDictionary<ulong, long>> _deadlines = new(StringComparer.Ordinal);
+    private readonly JobTable _deadlines = new(StringComparer.Ordinal);
+
+    /// <summary>The same for jobs that a lost leader may have sent. The log has them in the consumer's record, and not as pending.</summary>
+    private readonly JobTable _unsure = new(StringComparer.Ordinal);
 
     /// <summary>The newest job that was ever noted, so that all later ones cost one comparison.</summary>
     private ulong _last;
@@ -27,6 +31,11 @@ internal sealed class JobsInHand(TimeProvider time)
     /// <summary>Notes the jobs that a consumer of an earlier leader had delivered under a former filter. On the channel's worker.</summary>
     public void Inherit(SubscriptionState consumer)
     {
+        if (consumer.Consumer is { UnsureJobs: { Count: > 0 } unsure })
+        {
+            ChangeUnsure(consumer.DurableName, static _ => false, unsure, ConsumerCodec.ToSettings(consumer.Consumer, consumer.DurableName).AckWait.Ticks);
+        }
+
         if (consumer.Consumer is not { } record || consumer.Pending.IsEmpty || consumer.FirstUnacknowledged > record.PassedTo)
         {
             return;
@@ -47,26 +56,27 @@ internal sealed class JobsInHand(TimeProvider time)
     }
 
     /// <summary>Replaces the jobs of a consumer, each with the ticks that are left of its ack wait. One call at a time.</summary>
-    public void Set(string consumer, IEnumerable<(ulong Sequence, long Left)> jobs)
-    {
-        var deadlines = new ConcurrentDictionary<ulong, long>();
-        foreach (var (sequence, left) in jobs)
-        {
-            deadlines[sequence] = Now + left;
-            Volatile.Write(ref _last, Math.Max(_last, sequence));
-        }
+    public void Set(string consumer, IEnumerable<(ulong Sequence, long Left)> jobs) =>
+        Replace(_deadlines, consumer, jobs.Select(job => (job.Sequence, Now + job.Left)));
 
-        if (deadlines.IsEmpty)
-        {
-            Forget(consumer);
-        }
-        else
-        {
-            _deadlines[consumer] = deadlines;
-        }
+    /// <summary>Adds unsure jobs, whose ack wait has begun with this leader, and drops those that the consumer no longer keeps. One call at a time.</summary>
+    public void ChangeUnsure(string consumer, Func<ulong, bool> keeps, IEnumerable<ulong> added, long ackWait)
+    {
+        var kept = (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now && keeps(job.Key)).Select(static job => (job.Key, job.Value));
+        Replace(_unsure, consumer, added.Select(sequence => (sequence, ackWait)).Concat(kept));
     }
 
-    public void Forget(string consumer) => _deadlines.TryRemove(consumer, out _);
+    /// <summary>A consumer's unsure jobs whose ack wait is not over, in their order.</summary>
+    public List<ulong> ListUnsure(string consumer) =>
+        [.. (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now).Select(static job => job.Key).Order()];
+
+    public bool IsUnsure(string consumer, ulong sequence) => _unsure.TryGetValue(consumer, out var jobs) && jobs.ContainsKey(sequence);
+
+    public void Forget(string consumer)
+    {
+        _deadlines.TryRemove(consumer, out _);
+        _unsure.TryRemove(consumer, out _);
+    }
 
     /// <summary>False if no consumer has this job here, which is the usual case.</summary>
     public bool MayHave(ulong sequence) => sequence <= Volatile.Read(ref _last);
@@ -82,7 +92,7 @@ internal sealed class JobsInHand(TimeProvider time)
 
     /// <summary>The jobs of all consumers but one, in their order. Some may be finished.</summary>
     public List<ulong> ListOfOthers(string consumer) =>
-        [.. _deadlines.Where(other => other.Key != consumer).SelectMany(static other => other.Value.Keys).Distinct().Order()];
+        [.. _deadlines.Concat(_unsure).Where(other => other.Key != consumer).SelectMany(static other => other.Value.Keys).Distinct().Order()];
 
     private static IEnumerable<ulong> ListPending(SubscriptionState consumer)
     {
@@ -95,11 +105,33 @@ internal sealed class JobsInHand(TimeProvider time)
         }
     }
 
-    private void Change(string consumer, ulong sequence, long deadline)
+    private void Replace(JobTable table, string consumer, IEnumerable<(ulong Sequence, long Deadline)> jobs)
     {
-        if (_deadlines.TryGetValue(consumer, out var deadlines) && deadlines.TryGetValue(sequence, out var former) && former != Finished)
+        var deadlines = new ConcurrentDictionary<ulong, long>();
+        foreach (var (sequence, deadline) in jobs)
         {
             deadlines[sequence] = deadline;
+            Volatile.Write(ref _last, Math.Max(_last, sequence));
+        }
+
+        if (deadlines.IsEmpty)
+        {
+            table.TryRemove(consumer, out _);
+        }
+        else
+        {
+            table[consumer] = deadlines;
+        }
+    }
+
+    private void Change(string consumer, ulong sequence, long deadline)
+    {
+        foreach (var table in (ReadOnlySpan<JobTable>)[_deadlines, _unsure])
+        {
+            if (table.TryGetValue(consumer, out var deadlines) && deadlines.TryGetValue(sequence, out var former) && former != Finished)
+            {
+                deadlines[sequence] = deadline;
+            }
         }
     }
 
@@ -107,7 +139,7 @@ internal sealed class JobsInHand(TimeProvider time)
     private long FindDeadline(string except, ulong sequence)
     {
         var latest = 0L;
-        foreach (var (consumer, deadlines) in _deadlines)
+        foreach (var (consumer, deadlines) in _deadlines.Concat(_unsure))
         {
             latest = consumer == except ? latest : Math.Max(latest, deadlines.GetValueOrDefault(sequence));
         }

@@ -1,4 +1,5 @@
 using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Xunit;
 
@@ -246,8 +247,34 @@ public sealed class SplitQueueTests
         }
 
         Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
+        await AnswerAsync(fixture, new(1, AckMeaning.Progress));
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
         await AnswerAsync(fixture, new(1));
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, 20 * Minute)).Other);
         await fixture.AssertMessagesAsync();
+    }
+
+    [Theory]
+    [InlineData("", "progress")]
+    [InlineData("", "later ack")]
+    [InlineData("", "two steps")]
+    [InlineData("subject", "progress")]
+    [InlineData("subject", "later ack")]
+    [InlineData("subject", "two steps")]
+    public async Task JobThatALostLeaderSentLast_StaysWithItsWorker_WhateverComesBeforeTheSplit(string order, string before)
+    {
+        var whole = Whole with { OrderBy = order, Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b", "s.c");
+        await fixture.Consumers.FindAsync("c");
+        fixture.Time.Advance(5 * Minute);
+        await (before == "two steps"
+            ? fixture.Consumers.PutAsync(whole with { Filters = ["s.a", "s.b"], Config = [2] }, ConsumerIntent.Update)
+            : AnswerAsync(fixture, before == "progress" ? new(1, AckMeaning.Progress) : new(2)));
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.CreateAsync(Other);
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, (before == "progress" ? 9 : 4) * Minute)).Other);
+        await CountAfterAsync(fixture, 2 * Minute);
+        Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
     }
 
     [Theory]
@@ -271,26 +298,24 @@ public sealed class SplitQueueTests
     [InlineData("", false)]
     [InlineData("", true)]
     [InlineData("subject", false)]
-    public async Task JobsThatALostLeaderHadOnlyReserved_ComeAtOnceWithinTheLimit_AndHaveNotFailed(string order, bool hasThirdLeader)
+    public async Task JobsThatALostLeaderHadOnlyReserved_TakeNoPlaces_AndDoNotFail(string order, bool hasThirdLeader)
     {
-        var whole = Whole with { OrderBy = order, Address = "", MaxDeliveries = 1 };
-        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.a.1", "s.a.2", "s.a.3", "s.a.4", "s.b");
-        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a.*"], MaxPending = 3, Config = [1] }, ConsumerIntent.Update);
+        var whole = Whole with { OrderBy = order, Address = "", MaxDeliveries = 1, MaxPending = 3 };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b", "s.c", "s.a");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         if (hasThirdLeader)
         {
             fixture.Lead();
         }
 
-        // The job of the other subject takes one of the three places.
+        Assert.Equal(0, (await (await fixture.Consumers.FindAsync("c"))!.InspectAsync()).AckPendingCount);
+        await fixture.Consumers.PutAsync(whole with { Config = [2] }, ConsumerIntent.Update);
         var consumer = (await fixture.Consumers.FindAsync("c"))!;
-        var before = (await consumer.InspectAsync()).DeliveryCount;
-        fixture.Time.Advance(Minute);
+        fixture.Time.Advance(11 * Minute);
         await consumer.PullAsync(Pull("next", batch: 10));
-        Assert.Equal([1UL, 2UL], (await fixture.Inboxes["next"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
-        Assert.Equal(before + 2, (await consumer.InspectAsync()).DeliveryCount);
-        await consumer.AcknowledgeAsync([new(1), new(2)], isConfirmed: true);
-        Assert.Equal([1UL, 2UL, 3UL, 4UL], (await fixture.Inboxes["next"].ReceiveAsync(4)).Select(static arrival => arrival.Sequence));
+        Assert.Equal([1UL, 2UL, 3UL], (await fixture.Inboxes["next"].ReceiveAsync(3)).Select(static arrival => arrival.Sequence));
         Assert.Empty(fixture.Inboxes.GivenUp);
+        Assert.InRange(fixture.Host.Level, 0, FormatLevels.KeysAndLetters);
     }
 
     /// <summary>The log has the reservation of all jobs, but not that the first went out: the time for that report does not pass.</summary>
