@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -54,7 +55,7 @@ public sealed class PinTests
         var source = database.ConnectionString.Replace("Database=postgres", "Database=restored", StringComparison.Ordinal);
         await Programs.RunAsync([ServerProgram.Path, "restore", "--from", file, "-store", "sql", "-sql_source", source], directory.Path);
         await using var restored = await StartAsync(directory, source);
-        await using var reader = await NatsConnection.ConnectAsync(restored.Port);
+        await using var reader = new StreamClient(await NatsConnection.ConnectAsync(restored.Port));
         for (var i = 1; i <= Count; i++)
         {
             Assert.Equal("first value", await GetAsync(reader, "KEYS", $$"""{"last_by_subj":"key.{{i}}"}"""));
@@ -103,6 +104,8 @@ public sealed class PinTests
         await database.ExecuteAsync($"SELECT count(*) FROM bayou_store.MessageBatch WHERE length(Data) < 100000 AND position('{payload}'::bytea IN Data) > 0"),
         CultureInfo.InvariantCulture);
 
-    private static async Task<string> GetAsync(NatsConnection nats, string stream, string request) => Encoding.UTF8.GetString(
-        (await nats.AskJetStreamAsync($"STREAM.MSG.GET.{stream}", request)).GetProperty("message").GetProperty("data").GetBytesFromBase64());
+    /// <summary>The first read of a stream after a start waits for the database, which can take a busy machine longer than a request may.</summary>
+    private static async Task<string> GetAsync(StreamClient client, string stream, string request) => Encoding.UTF8.GetString(
+        (await ConfiguredServers.RepeatAsync(client, $"$JS.API.STREAM.MSG.GET.{stream}", request))
+        .GetProperty("message").GetProperty("data").GetBytesFromBase64());
 }
