@@ -1,4 +1,3 @@
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Shared.Limits;
@@ -10,7 +9,7 @@ public static class LetterStreams
     public static string? FindObstacle(StreamSettings? stream) => stream switch
     {
         null => "there is no such stream",
-        _ when ChannelKey.Parse(stream.Name).Name.StartsWith('$') => "it belongs to the server",
+        _ when ServerStreams.IsOwn(stream.Name) => "it belongs to the server",
         _ when Array.Exists(stream.Subjects, IsOfBucket) => "it is a bucket",
         { Mirror: not null } => "it is a mirror",
         { IsCounter: true } => "it holds counters",

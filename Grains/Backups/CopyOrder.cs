@@ -16,16 +16,16 @@ internal static class CopyOrder
         while (channels.Count > 0)
         {
             var origins = channels.SelectMany(static channel => channel.Origins).ToHashSet(StringComparer.Ordinal);
-            var rest = channels.FindAll(channel => origins.Contains(channel.Saved.Stream));
+            var byTurn = channels.ToLookup(channel => !origins.Contains(channel.Saved.Stream));
 
-            // Streams that copy each other in a cycle cannot be ordered.
-            var isCircle = rest.Count == channels.Count;
-            foreach (var channel in isCircle ? rest : channels.Where(channel => !origins.Contains(channel.Saved.Stream)))
+            // Where streams copy each other in a circle, those go first that keep their messages anyway.
+            byTurn = byTurn.Contains(true) ? byTurn : channels.ToLookup(static channel => !KeepsForReaders(channel.Saved));
+            foreach (var channel in byTurn.Contains(true) ? byTurn[true] : channels)
             {
                 yield return channel.Saved;
             }
 
-            channels = isCircle ? [] : rest;
+            channels = byTurn.Contains(true) ? [.. byTurn[false]] : [];
         }
     }
 
@@ -42,12 +42,14 @@ internal static class CopyOrder
                 yield return (origin, channel.Stream);
             }
 
-            if (isRestored && SettingsOf(channel) is { Retention: not StreamRetention.Limits })
+            if (isRestored && KeepsForReaders(channel))
             {
                 opened.Add(channel.Stream);
             }
         }
     }
+
+    private static bool KeepsForReaders(SavedChannel channel) => SettingsOf(channel) is { Retention: not StreamRetention.Limits };
 
     /// <summary>A copy that reads by a consumer of its origin has its messages kept by that.</summary>
     private static string[] OriginsOf(SavedChannel channel, bool withConsumers) => SettingsOf(channel) is not { } stream ? []

@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
@@ -68,9 +69,13 @@ public sealed class SavedGeneration
             present[saved.Stream].Where(other => other.Name == saved.Name || !other.Creation.IsEmpty || !saved.Creation.IsEmpty);
     }
 
-    /// <summary>Each stream on its own, in the order of a restore into a running cluster.</summary>
-    public IEnumerable<SavedGeneration> Split() =>
-        InOrderOfRestores.Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } }));
+    /// <summary>
+    /// Each stream on its own, in the steps of a restore into a running cluster. An account's streams of MQTT are one step: between two of them a device could
+    /// connect, and have the others made empty.
+    /// </summary>
+    public IEnumerable<SavedGeneration[]> Split() => InOrderOfRestores
+        .GroupBy(static channel => ServerStreams.IsOfMqtt(channel.Stream) ? (ChannelKey.Parse(channel.Name).Account, "") : ("", channel.Name))
+        .Select(step => step.Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } })).ToArray());
 
     /// <summary>Returns a sentence for each stream that would drop the messages of a copy which is not restored with it.</summary>
     /// <exception cref="IOException">Such a copy is restored too, but cannot come first.</exception>

@@ -149,7 +149,7 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         if (!isAnother && (isNew || common == after))
         {
             // An origin from the same backup may still have jobs that are copied. They go, as they would have.
-            var passed = known.Group == OriginGroups.Restored && !isNew ? Math.Min(_marks.PassedTo, after) : after;
+            var passed = (answer.IsRestored || known.Group == OriginGroups.Restored) && !isNew ? Math.Min(_marks.PassedTo, after) : after;
             await MarkAsync(_marks with { Origin = found, PassedTo = passed });
             return true;
         }

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Restores;
-using Bayou.Records;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 
@@ -12,9 +11,6 @@ namespace Bayou.Silo.Administration;
 internal sealed class LiveRestoreCommand(AdminConsole console)
 {
     public const string Name = "restore";
-
-    /// <summary>In base64 this stays below the length of a request that a server takes.</summary>
-    private const int PortionBytes = 45 << 10;
 
     private readonly BackupPlace _place = new();
     private readonly Option<string> _from = new("--from")
@@ -40,28 +36,15 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         return command;
     }
 
-    /// <summary>Before it answers the last portion, the server reads the whole stream back and creates its consumers.</summary>
-    private static TimeSpan TimeoutAfter(long sentBytes) => TimeSpan.FromMinutes(1) + TimeSpan.FromSeconds(sentBytes / 100_000);
+    /// <summary>Says what to do about streams that the server makes again as soon as they are deleted.</summary>
+    private static string[] AdviseOn(SavedGeneration existing) => existing.Streams.Where(ServerStreams.IsOwn).Take(20).ToList() is [_, ..] own
+        ? [$"Not restored: {string.Join(", ", own)}. The server makes these itself, so keep devices away and take \"forward\" out before you delete them."]
+        : [];
 
-    private static async Task<AdminAnswer> SendAsync(AdminClient client, SavedGeneration stream, CancellationToken cancellation)
-    {
-        await using var backup = GenerationStream.Open(stream, isStateFirst: true);
-        var (id, portion) = (Chance.NewGuid().ToString("N"), new byte[PortionBytes]);
-        AdminAnswer? answer = null;
-        var offset = 0L;
-        while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)
-        {
-            var request = new RestorePortion { Id = id, Offset = offset, Base64 = portion[..count] };
-            answer = await client.AskAsync(Operations.Restore, request, TimeoutAfter(offset), cancellation);
-            offset += count;
-            if (!answer.IsSuccess)
-            {
-                throw new ErrorAnswerException(answer);
-            }
-        }
-
-        return answer!;
-    }
+    /// <summary>The log of MQTT keeps messages only for the sessions that are there when the first device connects.</summary>
+    private static IEnumerable<string> FindLogsWithoutSessions(SavedGeneration restored) => restored.Streams
+        .Where(log => log.EndsWith("$MQTT_log", StringComparison.Ordinal) && !restored.Streams.Contains($"{log[..^"log".Length]}sessions"))
+        .Select(static log => $"Stream {log} comes back without its sessions, and will drop the messages that no present session waits for.");
 
     private async Task<int> RestoreAsync(ParseResult parse, AdminClient client, CancellationToken cancellation)
     {
@@ -77,22 +60,22 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         {
             throw new IOException(
                 $"The cluster has {string.Join(", ", existing.Streams.Take(20))}{(existing.Streams.Count > 20 ? " and more" : "")}, and nothing was changed. "
-                + "Delete what is to be replaced, or add --skip-existing.");
+                + string.Join('\n', ["Delete what is to be replaced, or add --skip-existing.", .. AdviseOn(existing)]));
         }
 
         await SubjectConflicts.RequireNoneAsync(missing, cluster);
-        var unserved = await missing.FindUnservedCopiesAsync(cluster);
+        string[] warnings = [.. await missing.FindUnservedCopiesAsync(cluster), .. FindLogsWithoutSessions(missing), .. AdviseOn(existing)];
 
         // Keys and limits are the server's to check.
         using var check = new RestoreCheck(new RestoreTarget(console.Time.GetUtcNow()));
         await BackupPlace.RequireWholeAsync(missing, check, console.Output);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
-        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. unserved, .. check.ClosedCopies]));
-        foreach (var stream in missing.Split())
+        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. warnings, .. check.ClosedCopies]));
+        foreach (var step in missing.Split())
         {
-            await console.Output.WriteAsync(parse.GetValue(console.DryRun)
-                ? $"Would restore {PayloadText.Escape(stream.Streams[0])}.\n"
-                : AdminTables.Action((await SendAsync(client, stream, cancellation)).Content));
+            await console.Output.WriteAsync(string.Concat(parse.GetValue(console.DryRun)
+                ? step.Select(static stream => $"Would restore {PayloadText.Escape(stream.Streams[0])}.\n")
+                : (await StreamUpload.SendAsync(client, step, cancellation)).Select(static answer => AdminTables.Action(answer.Content))));
         }
 
         return AdminExitCode.Done;

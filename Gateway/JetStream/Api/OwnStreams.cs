@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Records;
 using Bayou.Records.Jobs;
 using Bayou.Records.Retries;
@@ -21,7 +22,6 @@ internal sealed partial class OwnStreams(
     IHostApplicationLifetime application, ILogger<OwnStreams> logger) : BackgroundService
 {
     private const int UsualReplicas = 3;
-    private const string MqttPrefix = "$MQTT_";
 
     /// <summary>The replicas for such a stream: the configured number, or for 0 one on each member of the cluster, up to three.</summary>
     public static int ReplicasFor(int configured, int serverCount) => configured > 0 ? configured : Math.Min(UsualReplicas, serverCount);
@@ -55,7 +55,7 @@ internal sealed partial class OwnStreams(
     /// <summary>The number of replicas that the settings name for a stream, which may be 0; null if this server does not use the stream for itself.</summary>
     private static int? FindConfigured(GatewayOptions options, ChannelKey stream)
     {
-        if (stream.Name.StartsWith(MqttPrefix, StringComparison.Ordinal))
+        if (ServerStreams.IsOfMqtt(stream.Name))
         {
             return options.Mqtt.Port is null ? null : options.Mqtt.StreamReplicas;
         }

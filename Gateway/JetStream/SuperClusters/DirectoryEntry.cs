@@ -3,6 +3,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
@@ -57,8 +58,7 @@ public sealed record DirectoryEntry
     public string Name => ChannelKey.Parse(Key).Name;
 
     /// <summary>Whether each cluster has a stream of this name for itself: those of MQTT's sessions, and the outboxes of leaves.</summary>
-    internal static bool IsRegional(string key) =>
-        ChannelKey.Parse(key).Name is var name && (name.StartsWith("$MQTT_", StringComparison.Ordinal) || ForwardOptions.IsOutbox(name));
+    internal static bool IsRegional(string key) => ServerStreams.IsOfMqtt(key) || ForwardOptions.IsOutbox(ChannelKey.Parse(key).Name);
 
     /// <summary>The entry that a cluster writes for one of its streams; null for none.</summary>
     internal static DirectoryEntry? Of(StreamSettings stream, string cluster)

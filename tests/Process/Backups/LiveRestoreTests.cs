@@ -216,6 +216,27 @@ public sealed class LiveRestoreTests
     }
 
     [Fact]
+    public async Task Jobs_that_a_restored_source_has_leave_their_restored_queue()
+    {
+        using var directory = new TemporaryDirectory();
+        var (early, late) = (directory.File("early"), directory.File("late"));
+        await using var server = await StartAsync(directory.File("data"));
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.ORIGIN", """{"name":"ORIGIN","retention":"workqueue"}""");
+        await nats.RequestAsync("ORIGIN", "job"u8);
+        await server.AdministerAsync($"backup {early}");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","sources":[{"name":"ORIGIN"}]}""");
+        await PublishAndAwaitAsync(nats, count: 0, copied: 1);
+        await server.AdministerAsync($"backup {late}");
+        await DeleteAsync(nats, "ORIGIN", "S");
+
+        await server.AdministerAsync($"restore --from {late} --stream S");
+        await server.AdministerAsync($"restore --from {early}");
+        await ConfiguredServers.UntilAsync(() => CountAsync(nats, "ORIGIN"), static count => count == 0);
+        Assert.Equal(1, await CountAsync(nats, "S"));
+    }
+
+    [Fact]
     public async Task Snapshot_of_a_restored_copy_that_has_not_met_its_origin_can_be_restored()
     {
         using var directory = new TemporaryDirectory();
