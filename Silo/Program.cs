@@ -1,3 +1,4 @@
+using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Postgres;
 using Bayou.Silo;
@@ -21,7 +22,7 @@ if (AdminCommand.Handles(args))
     return await AdminCommand.RunAsync(args, Console.Out, Console.Error, outside);
 }
 
-var environment = ConfigurationEnvironment.OfProcess() with { Databases = PostgresDriver.Instance };
+var environment = ConfigurationEnvironment.OfProcess() with { Databases = PostgresDriver.Instance, TestStore = StoreChoice.Rehearse };
 if (args is [ImportCommand.Name, .. var rest])
 {
     return await ImportCommand.RunAsync(rest, environment, Console.Out, Console.Error);

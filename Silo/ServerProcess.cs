@@ -110,10 +110,9 @@ internal static class ServerProcess
         {
             await ServerHost.StartAsync(server, loaded.Warnings, tooFew, CancellationToken.None);
         }
-        catch (Exception exception) when (server.Lifetime.ApplicationStopping.IsCancellationRequested
-            && (exception is OperationCanceledException || IsOutOfReach(exception)) && !IsDeaf(server, out _))
+        catch (Exception exception) when (server.Lifetime.ApplicationStopping.IsCancellationRequested && IsCutShort(exception) && !IsDeaf(server, out _))
         {
-            // Told to stop while it waited for the rest of its cluster.
+            // Told to stop while it started, or waited for the rest of its cluster.
             return await LeaveAsync(server, exitCode: 0);
         }
         catch (Exception exception)
@@ -258,8 +257,9 @@ internal static class ServerProcess
     private static bool IsEndOfOrleans(Exception exception) =>
         exception is ObjectDisposedException { ObjectName: "This instance has been disposed", StackTrace: null };
 
-    /// <summary>Whether a start ended because of the rest of the cluster, and not of this server.</summary>
-    private static bool IsOutOfReach(Exception exception) => exception.GetBaseException() is ReplicaUnavailableException;
+    /// <summary>Whether a stop or the rest of the cluster has ended a start, and no fault of this server. Each starting part adds its exception.</summary>
+    private static bool IsCutShort(Exception exception) => new AggregateException(exception).Flatten().InnerExceptions.All(
+        static cause => cause is OperationCanceledException || cause.GetBaseException() is ReplicaUnavailableException);
 
     /// <summary>Whether the server failed to listen on one of its addresses.</summary>
     private static bool IsDeaf(WebApplication server, [NotNullWhen(true)] out Exception? reason)

@@ -8,7 +8,9 @@ using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
+using Bayou.Import.JetStream;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -27,14 +29,14 @@ internal static class TakeoverPhase
     /// <summary>Runs the takeover, if one is needed. False if the process was told to stop meanwhile.</summary>
     public static async Task<bool> RunAsync(ServerOptions options, IConfiguration configuration, FileBudget files, OperatorNotes notes)
     {
-        if (StoreTakeover.FindDue(options, notes.Add) is not { } found)
+        if (TakeoverChoice.FindDue(options, notes.Add) is not { } found)
         {
             return true;
         }
 
         // Before the monitoring port is opened, which would fail too, and name no cause.
         RunningNatsServer.RequireNone(found);
-        RunningNatsServer.RequireFreePort(options.Gateway);
+        RunningNatsServer.RequireFreePorts(options);
         var cluster = ClusterTakeover.Of(options, found);
         await using var host = Build(options, configuration, files, cluster?.Description);
         await host.StartAsync();
@@ -47,18 +49,13 @@ internal static class TakeoverPhase
                 await File.WriteAllTextAsync(pidFile, Environment.ProcessId.ToString(CultureInfo.InvariantCulture), stopping);
             }
 
-            await Task.Run(() => cluster?.RunAsync(host.Services, log, stopping) ?? new StoreTakeover(options, log).RunAtStartAsync(found, stopping), stopping);
+            await Task.Run(() => cluster?.RunAsync(host.Services, log, stopping) ?? TakeOverAloneAsync(options, found, log, stopping), stopping);
             return !stopping.IsCancellationRequested;
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
             log.Tell("The takeover was stopped. The next start begins it again");
             return false;
-        }
-        catch (StoreInUseException) when (options.Streaming.FaultToleranceGroup.Length > 0)
-        {
-            // Another server of the group is doing the takeover, and this one is its standby.
-            return true;
         }
         finally
         {
@@ -84,6 +81,37 @@ internal static class TakeoverPhase
         context.Response.StatusCode = passes ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
         context.Response.ContentType = "application/json";
         return context.Response.WriteAsync("""{"status":"starting","error":"the streams of nats-server are being taken over"}""", context.RequestAborted);
+    }
+
+    /// <summary>
+    /// Another server of a fault tolerance group may have the directory. This one stands by here until there is a store: if that takeover is refused, an
+    /// ordinary standby would get the directory and begin with an empty one.
+    /// </summary>
+    private static async Task TakeOverAloneAsync(ServerOptions options, LocalFiles found, TakeoverLog log, CancellationToken stopping)
+    {
+        var (group, directory) = (options.Streaming.FaultToleranceGroup, options.Streaming.Directory);
+        var pauses = new Backoff(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
+        for (var isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                await new StoreTakeover(options, log).RunAtStartAsync(found, stopping);
+                return;
+            }
+            catch (IOException) when (group.Length > 0 && StagedStore.Exists(directory))
+            {
+                return;
+            }
+            catch (StoreInUseException) when (group.Length > 0)
+            {
+                if (isFirst)
+                {
+                    log.Tell($"Standby of group {group}, while another server takes over the streams of nats-server");
+                }
+            }
+
+            await Task.Delay(pauses.Next(), stopping);
+        }
     }
 
     /// <summary>Builds a host that has routes only if there is a description to send over them.</summary>

@@ -17,6 +17,9 @@ public sealed record StoreSurvey(SiloIdentity Identity, int Level, bool HasChann
     public static IReadOnlyList<string> EntriesOfEmptyStore { get; } =
         [DiskSpace.BallastPath, JournalLayout.FolderName, SegmentKey.RootFolder, "CHECKPOINT.a", "CHECKPOINT.b", "IDENT.a", "IDENT.b"];
 
+    /// <summary>The replica of the cluster's metadata; null if the store has none.</summary>
+    public RecoveredGroup? Metadata { get; private init; }
+
     /// <summary>Reads the store on a disk; null if there is none, or only one that a start would replace with a new one.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public static StoreSurvey? Of(IDisk disk)
@@ -35,7 +38,10 @@ public sealed record StoreSurvey(SiloIdentity Identity, int Level, bool HasChann
 
         var recovery = new StoreRecovery(disk, identity, DamagePolicy.Report, static _ => { });
         return new StoreSurvey(
-            identity.Identity, identity.Level, recovery.MayLackGroups || recovery.Groups.Exists(static group => group.Group != GroupId.Metadata));
+            identity.Identity, identity.Level, recovery.MayLackGroups || recovery.Groups.Exists(static group => group.Group != GroupId.Metadata))
+        {
+            Metadata = recovery.Groups.Find(static group => group.Group == GroupId.Metadata),
+        };
     }
 
     /// <summary>Marks the store as given up, so that a crash while its files are deleted leaves nothing that looks like damage.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
@@ -41,7 +42,10 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     /// <summary>The log index of the last batch.</summary>
     public ulong Index { get; private set; } = index;
 
-    public StreamTally Tally => new(stream, _found, _expired, _machine.MessageCount, _machine.LastSequence);
+    public StreamTally Tally => new(stream, _found, _expired, _machine.MessageCount, _machine.LastSequence)
+    {
+        Size = ChannelSize.Of(_machine.Name, stream.Settings, _machine.Bytes),
+    };
 
     /// <summary>Writes the messages, and returns the state of the channel after them.</summary>
     public ChannelStateMachine Fill(long now, Action<Damage> report, Action<long> advance)

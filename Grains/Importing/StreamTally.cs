@@ -1,3 +1,5 @@
+using Bayou.Grains.Backups;
+
 namespace Bayou.Grains.Importing;
 
 /// <summary>The counts of one stream after its messages were read from the files of nats-server.</summary>
@@ -6,4 +8,8 @@ namespace Bayou.Grains.Importing;
 /// <param name="Expired">Messages that have passed the stream's age limit since nats-server last looked.</param>
 /// <param name="Stored">Messages that the new stream has, by its own count.</param>
 /// <param name="LastSequence">The last sequence of the new stream.</param>
-public sealed record StreamTally(ImportedStream Stream, long Found, long Expired, long Stored, ulong LastSequence);
+public sealed record StreamTally(ImportedStream Stream, long Found, long Expired, long Stored, ulong LastSequence)
+{
+    /// <summary>The bytes of the new stream, as limits count them.</summary>
+    public ChannelSize Size { get; init; }
+}

@@ -244,6 +244,23 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         }
     }
 
+    /// <summary>Whether the stored metadata show that there has never been a second silo. False if none are stored, as just after joining.</summary>
+    public static bool HasAlwaysBeenAlone(RecoveredGroup? recovered)
+    {
+        if (recovered is null or { State.IsEmpty: true, Entries.Count: 0 })
+        {
+            return false;
+        }
+
+        var machine = new MetadataStateMachine();
+        if (!recovered.State.IsEmpty)
+        {
+            machine.Restore(new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span);
+        }
+
+        return machine.Silos.All.Count <= 1 && recovered.Entries.All(static entry => CommandIn((EntryKind)entry.Kind, entry.Data)?.RegisterSilo is null);
+    }
+
     /// <summary>The command in an entry of the log; null for an entry of consensus itself.</summary>
     internal static MetadataCommand? CommandIn(EntryKind kind, ReadOnlyMemory<byte> data) =>
         kind == EntryKind.Normal && !data.IsEmpty && !LogDigest.IsMark(data.Span) ? MetadataCommand.Parser.ParseFrom(data.Span) : null;

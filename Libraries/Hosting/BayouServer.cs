@@ -69,8 +69,9 @@ public class BayouServer : IHostedService, IAsyncDisposable
         _loaded = StoreChoice.Settle(_loaded);
         _options = _loaded.Options ?? _options;
         _place = StoreLocation.Of(_options, files, DriverIn(_features), _loaded.MayDeferStore);
-        if (StoreTakeover.FindDue(_options, _place.Notes.Add) is { } found)
+        if (TakeoverChoice.FindDue(_options, _place.Notes.Add) is { } found)
         {
+            RunningNatsServer.RequireFreePorts(_options);
             var takeover = new StoreTakeover(_options, TakeoverLog.To(_logging.CreateLogger(ServerHost.LogCategory)));
             await Task.Run(() => takeover.RunAtStartAsync(found, cancellationToken), cancellationToken);
         }

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Metadata;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
@@ -25,13 +26,15 @@ internal static class StoreChoice
         }
 
         var (named, former) = (Path.GetFullPath(options.Streaming.Directory), Path.GetFullPath(formerPath));
-        if (HasStore(named) && RealPathOf(named) == RealPathOf(former))
+        if (HasStore(named) && (RealPathOf(named) == RealPathOf(former) || MountProbe.AreOne(named, former)))
         {
             return loaded;
         }
 
         var unused = $"The store in {former} is not used: the configuration names {named}. To start on it instead, set -dir {former}";
-        var wasChosen = HasStore(named) && ChoiceNote.Holds(named);
+
+        // A takeover into the default directory leaves the note there, and a copy of that directory was never chosen.
+        var wasChosen = HasStore(named) && ChoiceNote.Holds(named) && !ChoiceNote.Holds(former);
         if (wasChosen && Look(named, options.Peers).HasData)
         {
             return Warn(loaded, unused);
@@ -51,15 +54,8 @@ internal static class StoreChoice
                     + $"set -dir {former}. If it belongs to another server, move it out of the way.");
         }
 
-        var inNamed = Look(named, options.Peers);
-        if (inNamed.HasData)
+        if (Look(named, options.Peers).HasData)
         {
-            // If one store is an exact copy of the other, either will do.
-            if (inNamed.Survey is not null && inNamed.Survey == inFormer.Survey)
-            {
-                return loaded;
-            }
-
             // Released servers also obeyed a default directory that was named.
             return formerPath == options.Gateway.JetStream.StoreDirectory ? Warn(loaded, unused) : throw new IOException(
                 $"Both {named}, which store_dir names, and {former} have data of Bayou, and nothing is merged. Earlier releases used the second one whenever "
@@ -80,14 +76,54 @@ internal static class StoreChoice
                 + $"stop the server, remove any empty store of Bayou from {named}, and move all files of {former} into it. To stay, set -dir {former}");
     }
 
-    /// <summary>Makes a reload name the directory that the start has chosen, for as long as the configuration names the same one as then.</summary>
+    /// <summary>
+    /// Makes a reload name the directory that the start has chosen, for as long as the configuration names the same one as then. A reload that turns JetStream
+    /// on restarts the server, so it throws if that start would refuse the files of nats-server.
+    /// </summary>
     public static Func<LoadResult> KeepOnReload(Func<LoadResult> reload, ServerOptions configured, ServerOptions chosen) => () =>
-        reload() is var next && next.Options?.Streaming.Directory == configured.Streaming.Directory ? InDirectory(next, chosen.Streaming.Directory) : next;
+    {
+        var next = reload();
+        next = next.Options?.Streaming.Directory == configured.Streaming.Directory ? InDirectory(next, chosen.Streaming.Directory) : next;
+        if (!chosen.Gateway.JetStream.IsEnabled && next.Options is { } options)
+        {
+            TakeoverChoice.FindDue(options, static _ => { });
+        }
+
+        return next;
+    };
+
+    /// <summary>Makes the choices of a start for <c>-t</c>, without opening a store, and returns the warnings.</summary>
+    /// <exception cref="IOException">The start would fail.</exception>
+    public static IReadOnlyList<string> Rehearse(LoadResult loaded)
+    {
+        List<string> warnings = [.. loaded.Warnings];
+        try
+        {
+            var settled = Settle(loaded);
+            var options = settled.Options!;
+            warnings = [.. settled.Warnings];
+            if (options is { Role: ServerRole.Server, Streaming: { Store: StoreKind.File, Directory: var directory } } && !loaded.MayDeferStore
+                && !StagedStore.Exists(directory) && (new MissingFolders(directory).FindObstacle() ?? StagedStore.FindUnfinished(directory)) is { } obstacle)
+            {
+                throw new IOException(obstacle);
+            }
+
+            TakeoverChoice.FindDue(options, warnings.Add);
+        }
+        catch (UnauthorizedAccessException exception)
+        {
+            // The server may run as another user than the test.
+            warnings.Add(exception.Message);
+        }
+
+        return warnings;
+    }
 
     private static string RealPathOf(string directory) => RunningNatsServer.RealPathOf(Path.TrimEndingDirectorySeparator(directory));
 
     /// <summary>Whether a store has had peers. A server alone founds a cluster too, whose id follows from its own.</summary>
-    private static bool IsMember(StoreSurvey survey, PeerOptions peers) => survey.Level >= FormatLevels.Growth
+    private static bool IsMember(StoreSurvey survey, PeerOptions peers) =>
+        (survey.Level >= FormatLevels.Growth && !MetadataReplica.HasAlwaysBeenAlone(survey.Metadata))
         || (!peers.ByRoutes && survey.Identity.Cluster != Guid.Empty && survey.Identity.Cluster != LoneCluster.IdOf(survey.Identity.Silo));
 
     private static bool HasStore(string directory) => StagedStore.Exists(directory) || TakeoverNote.Exists(directory);
@@ -102,7 +138,7 @@ internal static class StoreChoice
     {
         if (!HasStore(directory))
         {
-            return new Contents(HasData: false, IsMember: false, Survey: null);
+            return new Contents(HasData: false, IsMember: false);
         }
 
         try
@@ -111,14 +147,14 @@ internal static class StoreChoice
             StagedStore.Finish(directory, disk);
             var survey = StoreSurvey.Of(disk);
             var isMember = peers is not null && survey is not null && IsMember(survey, peers);
-            return new Contents(survey is { HasChannels: true } || isMember || TakeoverNote.Exists(directory), isMember, survey);
+            return new Contents(survey is { HasChannels: true } || isMember || TakeoverNote.Exists(directory), isMember);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             // A store that is in use, damaged or closed to this user may hold data. If it is chosen, opening it tells what is wrong.
-            return new Contents(HasData: true, IsMember: false, Survey: null);
+            return new Contents(HasData: true, IsMember: false);
         }
     }
 
-    private sealed record Contents(bool HasData, bool IsMember, StoreSurvey? Survey);
+    private sealed record Contents(bool HasData, bool IsMember);
 }

@@ -97,6 +97,17 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Stop_in_the_middle_of_the_start_is_no_failure()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = ServerProcess.Begin(
+            new ServerLaunch { Directory = directory.Path, Flags = ["-js", "-cluster", $"nats://127.0.0.1:{FreePort.Find()}"] });
+        await server.WaitForLogAsync("Starting bayou");
+        Assert.True(await server.StopAsync() == 0, server.Log);
+    }
+
+    [Fact]
     public async Task Log_that_cannot_be_opened_is_said_in_one_line()
     {
         using var directory = new TemporaryDirectory();

@@ -21,8 +21,26 @@ public sealed class LocalFiles : IStoreFiles
     public string Name { get; }
 
     /// <summary>Finds the data in a <c>store_dir</c>, or in the folder <c>jetstream</c> itself; null if there is no stream and no cluster.</summary>
-    public static LocalFiles? Find(string directory) =>
-        ((string[])[Path.Combine(directory, Folder), directory]).FirstOrDefault(HasData) is { } root ? new LocalFiles(root) : null;
+    /// <exception cref="UnauthorizedAccessException">The folder <c>jetstream</c> has one that this user cannot read.</exception>
+    public static LocalFiles? Find(string directory)
+    {
+        var usual = Path.Combine(directory, Folder);
+        try
+        {
+            if (HasData(usual, ListsFolder))
+            {
+                return new LocalFiles(usual);
+            }
+        }
+        catch (UnauthorizedAccessException exception)
+        {
+            throw new UnauthorizedAccessException(
+                $"{Path.GetFullPath(usual)} may have streams of nats-server, and this user needs the right to read all of it: {exception.Message}", exception);
+        }
+
+        // The directory itself may have folders of other programs and users.
+        return HasData(directory, static (parent, name) => Directory.Exists(Path.Combine(parent, name))) ? new LocalFiles(directory) : null;
+    }
 
     public IReadOnlyList<StoreEntry> List(string folder) =>
     [
@@ -51,8 +69,9 @@ public sealed class LocalFiles : IStoreFiles
             Name,
             (ref entry) => $"{entry.ToFullPath()[Name.Length..]} {entry.Length} "
                 + (withTimes ? $"{entry.LastWriteTimeUtc.UtcTicks}" : entry.FileName is "o.dat" ? HashOf(entry.ToFullPath()) : ""),
-            new EnumerationOptions { AttributesToSkip = FileAttributes.None, RecurseSubdirectories = true })
+            new EnumerationOptions { AttributesToSkip = FileAttributes.None, RecurseSubdirectories = true, IgnoreInaccessible = false })
         {
+            ShouldRecursePredicate = static (ref entry) => entry.FileName is not RecoveredFiles,
             ShouldIncludePredicate = static (ref entry) => entry.FileName is "meta.inf" or "o.dat" || entry.FileName.EndsWith(".blk"),
         };
         var sum = files.Aggregate(UInt128.Zero, static (sum, file) => sum + BitConverter.ToUInt128(SHA256.HashData(Encoding.UTF8.GetBytes(file))));
@@ -71,9 +90,13 @@ public sealed class LocalFiles : IStoreFiles
             ? real.Length
             : entry.Length);
 
-    private static bool HasData(string root) => Directory.Exists(root) && Directory.EnumerateDirectories(root).Any(static account =>
-        Directory.Exists(Path.Combine(account, "_js_", "_meta_"))
-        || (Path.Combine(account, "streams") is var streams && Directory.Exists(streams) && Directory.EnumerateDirectories(streams).Any()));
+    private static bool HasData(string root, Func<string, string, bool> has) => Directory.Exists(root) && Directory.EnumerateDirectories(root).Any(account =>
+        Path.GetFileName(account) != RecoveredFiles
+        && ((has(account, "_js_") && has(Path.Combine(account, "_js_"), "_meta_"))
+            || (has(account, "streams") && Directory.EnumerateDirectories(Path.Combine(account, "streams")).Any())));
+
+    /// <summary>Throws where access is denied, which <see cref="Directory.Exists"/> does not.</summary>
+    private static bool ListsFolder(string parent, string name) => Directory.EnumerateDirectories(parent, name).Any();
 
     /// <summary>Paths may come from another server, and must not lead out of the folder.</summary>
     private string Resolve(string path) =>

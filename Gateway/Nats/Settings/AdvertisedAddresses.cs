@@ -57,6 +57,11 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     /// <summary>The same for other clusters.</summary>
     public HostPort FindSuperClusterAddress() => FindOne(settings.Options.SuperCluster.Advertise, settings.Options.SuperCluster.Host, SuperClusterPort());
 
+    /// <summary>Whether a route leads to this server, as far as its address shows that without a call.</summary>
+    public bool IsOwnRoute(RouteUrl route, ClusterOptions cluster) =>
+        route.Port == cluster.Port && IPAddress.TryParse(route.Host == "localhost" ? "127.0.0.1" : route.Host, out var address)
+        && (address.Equals(cluster.Host) || (IsAny(cluster.Host) && (IPAddress.IsLoopback(address) || Network.FindOwnAddresses().Contains(address))));
+
     private HostPort FindOne(string? advertise, IPAddress host, int port) =>
         Find(advertise, port) ?? (IsAny(host) ? Find(FindAll(port).FirstOrDefault(), port) : null) ?? new HostPort(host.ToString(), port);
 

@@ -27,6 +27,9 @@ internal sealed record ConfigurationEnvironment
     /// <summary>The database driver; null in a program without one, which refuses database settings.</summary>
     internal IDatabaseDriver? Databases { get; init; }
 
+    /// <summary>Looks at the directories for <c>-t</c>, and returns all warnings; throws <see cref="IOException"/> if a start would fail there.</summary>
+    internal Func<LoadResult, IReadOnlyList<string>> TestStore { get; init; } = static loaded => loaded.Warnings;
+
     /// <summary>This process's environment, its disk and its resolver.</summary>
     public static ConfigurationEnvironment OfProcess() => new()
     {

@@ -1,4 +1,3 @@
-using System.Net;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Settings;
@@ -26,11 +25,6 @@ internal sealed partial class OptionsValidator
             }
         }
 
-        if (options.ClusterPort is { } port and not 0 && (port == options.Gateway.Port || port == options.Gateway.MonitoringPort))
-        {
-            Add("cluster.port", $"cluster.port {port} is also port or http_port: each needs a port of its own");
-        }
-
         if (options.Cluster.Password is "")
         {
             Add("cluster.authorization.password", "cluster.authorization.password is empty");
@@ -56,7 +50,6 @@ internal sealed partial class OptionsValidator
             report.AddWarning(block, "leafnodes has no effect beside nats_server_url: this server is a client of that system");
         }
 
-        RequireOwnPort("leafnodes", leaves.Host, leaves.Port, options);
         if (leaves is { Port: not null, Tls: { } tls })
         {
             ValidateTls("leafnodes.tls", tls, gateway.Ocsp);
@@ -125,7 +118,6 @@ internal sealed partial class OptionsValidator
             Add("gateway.name", $"gateway.name must be the name of the cluster: write name: {cluster}");
         }
 
-        RequireOwnPort("gateway", own.Host, own.Port, options, (options.Gateway.Leaves.Host, options.Gateway.Leaves.Port));
         if (own is { User: not null, Password: null or "", Tls: not { MapUsers: true } } or { User: null, Password: not null })
         {
             Add("gateway.authorization", "gateway.authorization needs a user and a password that is not empty");
@@ -146,21 +138,6 @@ internal sealed partial class OptionsValidator
             {
                 ValidateTls("gateway.gateways.tls", called with { VerifyClients = true }, options.Gateway.Ocsp);
             }
-        }
-    }
-
-    private void RequireOwnPort(string block, IPAddress host, int? port, ServerOptions options, params (IPAddress Host, int? Port)[] more)
-    {
-        var gateway = options.Gateway;
-        (IPAddress Host, int? Port)[] others =
-        [
-            (gateway.Host, gateway.Port), (gateway.MonitoringHost ?? gateway.Host, gateway.MonitoringPort), (gateway.WebSocket.Host, gateway.WebSocket.Port),
-            (gateway.Cluster?.Host ?? IPAddress.Any, options.ClusterPort), .. more,
-        ];
-        if (port is not (null or 0)
-            && Array.Exists(others, other => other.Port == port && (other.Host.Equals(host) || other.Host.Equals(IPAddress.Any) || host.Equals(IPAddress.Any))))
-        {
-            Add(block, $"{block}.port {port} is also another port of this server: each needs one of its own");
         }
     }
 
@@ -209,14 +186,6 @@ internal sealed partial class OptionsValidator
         {
             Add("cluster.tls",
                 "cluster.tls needs ca_file or pinned_certs: with the certificate authorities of the system any server could join");
-        }
-
-        (string Name, int Port)[] ports =
-            [("peer_port", options.PeerPort), ("silo_port", options.SiloPort), ("gateway_port", options.GatewayPort), ("cluster", options.ClusterPort ?? 0)];
-        if (ports.Where(static port => port.Port > 0).GroupBy(static port => port.Port).FirstOrDefault(static group => group.Count() > 1) is { } shared)
-        {
-            var names = string.Join(" and ", shared.Select(static port => port.Name));
-            Add($"bayou.{shared.First().Name}", $"{names} are both {shared.Key}: each needs a port of its own");
         }
 
         if (options.Gateway.Cluster is null && peers.Peers.Count > 0)

@@ -30,16 +30,26 @@ internal sealed partial class OptionsValidator(ConfigReport report, IDatabaseDri
         ValidateTelemetry(options.Telemetry);
     }
 
+    /// <summary>Checks that no two listeners share a port. The options must be final, since a part that is turned off has none.</summary>
+    public void ValidatePorts(ServerOptions options)
+    {
+        var ports = ServerPort.AllOf(options);
+        foreach (var (place, port) in ports.Index())
+        {
+            if (ports.Take(place).FirstOrDefault(port.Clashes) is { } other)
+            {
+                // The port may have come with an address, from listen.
+                var path = report.LocationOf(port.Setting) == SourceLocation.None ? port.Setting.Split('.', '_')[0] : port.Setting;
+                Add(path, $"{other.Setting} and {port.Setting} are both {port.Number}: each needs a port of its own");
+            }
+        }
+    }
+
     private void ValidateGateway(GatewayOptions gateway)
     {
         if (gateway.MaxPayloadBytes > gateway.MaxPendingBytes)
         {
             Add("max_payload", $"max_payload must be at most max_pending ({gateway.MaxPendingBytes}), not {gateway.MaxPayloadBytes}");
-        }
-
-        if (gateway.MonitoringPort is { } monitoring and not 0 && monitoring == gateway.Port)
-        {
-            Add("http_port", $"port and http_port are both {monitoring}: each needs a port of its own");
         }
 
         if (gateway.LameDuckGracePeriod >= gateway.LameDuckDuration)
@@ -91,14 +101,9 @@ internal sealed partial class OptionsValidator(ConfigReport report, IDatabaseDri
 
     private void ValidateWebSocket(GatewayOptions gateway)
     {
-        if (gateway.WebSocket is not { Port: { } port } webSocket)
+        if (gateway.WebSocket is not { Port: not null } webSocket)
         {
             return;
-        }
-
-        if (port != 0 && (port == gateway.Port || port == gateway.MonitoringPort))
-        {
-            Add("websocket.port", $"websocket.port {port} is also port or http_port: each needs a port of its own");
         }
 
         if (webSocket.Tls is { } tls)
@@ -122,14 +127,9 @@ internal sealed partial class OptionsValidator(ConfigReport report, IDatabaseDri
 
     private void ValidateMqtt(GatewayOptions gateway)
     {
-        if (gateway.Mqtt is not { Port: { } port } mqtt)
+        if (gateway.Mqtt is not { Port: not null } mqtt)
         {
             return;
-        }
-
-        if (port != 0 && (port == gateway.Port || port == gateway.MonitoringPort || port == gateway.WebSocket.Port))
-        {
-            Add("mqtt.port", $"mqtt.port {port} is also port, http_port or websocket.port: each needs a port of its own");
         }
 
         if (mqtt.Tls is { } tls)

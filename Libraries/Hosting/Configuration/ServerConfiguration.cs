@@ -99,7 +99,8 @@ internal static class ServerConfiguration
             options = options with { Postgres = postgres, Sql = options.Sql with { Source = postgres } };
         }
 
-        new OptionsValidator(report, environment.Databases).Validate(options);
+        var validator = new OptionsValidator(report, environment.Databases);
+        validator.Validate(options);
         foreach (var problem in arguments.IsOn(FlagTable.Test) ? OperatorRules.CheckSignatures(options.Gateway.Operator) : [])
         {
             report.AddError(report.LocationOf("resolver_preload"), problem);
@@ -109,15 +110,11 @@ internal static class ServerConfiguration
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);
         options = WithoutUnusedDirectory(options, report);
+        validator.ValidatePorts(options);
         RefuseUnprotected(options, report);
         if (report.Errors.Count > 0)
         {
-            List<string> errors = [.. report.Errors.Select(static error => error.ToString())];
-            return new LoadResult
-            {
-                ExitCode = BadConfiguration, Errors = errors,
-                ErrorOutput = string.Concat(errors.Select(static error => $"bayou: {error}\n"))
-            };
+            return Refused([.. report.Errors.Select(static error => error.ToString())]);
         }
 
         if (options.Streaming.Store == StoreKind.Sql && environment.Databases is { } databases)
@@ -125,24 +122,29 @@ internal static class ServerConfiguration
             options = options with { Sql = options.Sql with { Location = databases.Describe(options.Sql.Source) } };
         }
 
-        var warnings = Warnings(report);
-        if (arguments.IsOn(FlagTable.Test))
-        {
-            return TestPassed(options, warnings);
-        }
-
         var hasFiles = options is { Role: ServerRole.Server, Streaming.Store: StoreKind.File };
-        return new LoadResult
+        var loaded = new LoadResult
         {
             Options = options,
-            Warnings = warnings,
+            Warnings = Warnings(report),
             Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment),
             FormerDirectory = hasFiles && formerDirectory is not null && environment.HasDirectory(formerDirectory) ? formerDirectory : null,
 
             // A server with an uplink serves nothing but streaming clients, and a key is stored at the start.
             MayDeferStore = AsksForNoStore(options, report) && options is { Gateway.Uplink.IsUsed: false, Streaming.EncryptionKey: "" },
         };
+        try
+        {
+            return arguments.IsOn(FlagTable.Test) ? TestPassed(options, environment.TestStore(loaded)) : loaded;
+        }
+        catch (IOException exception)
+        {
+            return Refused([exception.Message]);
+        }
     }
+
+    private static LoadResult Refused(List<string> errors) =>
+        new() { ExitCode = BadConfiguration, Errors = errors, ErrorOutput = string.Concat(errors.Select(static error => $"bayou: {error}\n")) };
 
     /// <summary>Treats an empty text as not given, as Go does for a start script's <c>-c "$FILE"</c> with the variable unset.</summary>
     private static string? NonEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
@@ -356,7 +358,7 @@ internal static class ServerConfiguration
         return warnings;
     }
 
-    private static LoadResult TestPassed(ServerOptions options, List<string> warnings)
+    private static LoadResult TestPassed(ServerOptions options, IReadOnlyList<string> warnings)
     {
         var files = new[] { options.ConfigFile, options.StreamingConfigFile }.OfType<string>().Distinct(StringComparer.Ordinal).ToList();
         return new LoadResult

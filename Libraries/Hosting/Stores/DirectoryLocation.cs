@@ -11,7 +11,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
 {
     /// <summary>The names that the directory had before this start made a store in it; null if it has made none.</summary>
     private HashSet<string>? _before;
-    private bool _hadDirectory;
+    private MissingFolders? _missing;
     private bool _isGone;
 
     /// <inheritdoc cref="LoadResult.MayDeferStore"/>
@@ -26,7 +26,12 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         var store = Open(isInMemory ? new MemoryDisk() : DeferDisk() ?? (IDisk)OpenDisk(), new StorageOptions(), fail, TimeProvider.System);
         if (!isInMemory && options.Streaming.Directory == options.Gateway.JetStream.StoreDirectory)
         {
-            NoteChoice();
+            Note(ChoiceNote.Name, ChoiceNote.Write);
+        }
+
+        if (_before is not null)
+        {
+            Note(CreationNote.Name, CreationNote.Write);
         }
 
         return Task.FromResult<ISiloStore>(store);
@@ -49,22 +54,19 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
             }
 
             survey.GiveUp(disk);
-            foreach (var name in StoreSurvey.EntriesOfEmptyStore.Append(ChoiceNote.Name))
+            foreach (var name in StoreSurvey.EntriesOfEmptyStore.Append(ChoiceNote.Name).Append(CreationNote.Name))
             {
                 RemoveIfNew(name);
             }
         }
 
         RemoveIfNew(RealDisk.LockName);
-        if (!_hadDirectory && !Directory.EnumerateFileSystemEntries(directory).Any())
-        {
-            Directory.Delete(directory);
-        }
+        _missing!.Remove();
     }
 
     /// <summary>
     /// Opens the store on a disk, with the sizes that no setting names. Damage that peers can mend is reported to the replicas; a server alone refuses to
-    /// start on it. Where routes form the cluster, the store's level says whether it has ever had peers.
+    /// start on it. Where routes form the cluster, a store below the level of growth has never had peers.
     /// </summary>
     public SiloStore Open(IDisk disk, StorageOptions sizes, Action<Exception> fail, TimeProvider time) => SiloStore.Open(
         disk,
@@ -93,16 +95,16 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         return Task.FromResult(RealDisk.IsFree(directory));
     }
 
-    private void NoteChoice()
+    private void Note(string name, Action<string> write)
     {
         try
         {
-            ChoiceNote.Write(options.Streaming.Directory);
+            write(options.Streaming.Directory);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // A server must start on a full disk too.
-            Notes.Add($"{ChoiceNote.Name} cannot be written, which the next start tries again: {exception.Message}");
+            Notes.Add($"{name} cannot be written: {exception.Message}");
         }
     }
 
@@ -139,7 +141,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     private RealDisk OpenDisk()
     {
         var directory = options.Streaming.Directory;
-        _hadDirectory = Directory.Exists(directory);
+        _missing = new MissingFolders(directory);
         var hadLock = File.Exists(Path.Combine(directory, RealDisk.LockName));
         var disk = new RealDisk(directory, isShared: options.Streaming.FaultToleranceGroup.Length > 0, Notes.Add);
         StagedStore.Finish(directory, disk);

@@ -26,15 +26,16 @@ internal sealed class StagedStore : IImportTarget
     private SiloStore? _store;
 
     /// <summary>A store that is not completed takes these along, so that its directory is as it was.</summary>
-    private (bool Lock, bool Directory) _removes;
+    private (bool Lock, MissingFolders? Folders) _removes;
 
     /// <summary>Locks the directory.</summary>
-    /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
+    /// <exception cref="IOException">A server has the directory open, or it has a store, or the rest of a restore.</exception>
     public StagedStore(string directory)
         : this(directory, Filling, log: null) => Defend();
 
     private StagedStore(string directory, string folder, Action<string>? log)
     {
+        _removes = (true, new MissingFolders(directory));
         (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory, log: log));
         Folder = Path.Combine(_directory, folder);
         _behind = new WriteBehind(_disk);
@@ -48,6 +49,12 @@ internal sealed class StagedStore : IImportTarget
         {
             _disk.Dispose();
             throw new IOException($"{_directory} has a store of NATS Streaming, which a new store there would hide. Name another directory with -dir.");
+        }
+
+        if (folder != Restoring && FindUnfinished(_directory) is { } unfinished)
+        {
+            _disk.Dispose();
+            throw new IOException(unfinished);
         }
 
         Discard();
@@ -65,6 +72,10 @@ internal sealed class StagedStore : IImportTarget
     public static bool Exists(string directory) =>
         Directory.Exists(Path.Combine(directory, Filled)) || (Directory.Exists(directory) && Directory.EnumerateFiles(directory, IdentityFiles + "?").Any());
 
+    /// <summary>The path of a file beside the store, which may have yet to move up.</summary>
+    public static string PathOf(string directory, string name) =>
+        Path.Combine(directory, Filled, name) is var waiting && File.Exists(waiting) ? waiting : Path.Combine(directory, name);
+
     /// <summary>Locks a directory that is missing or empty, but for what a new volume has and what a crashed attempt leaves.</summary>
     /// <exception cref="IOException">The directory is not empty, or is in use.</exception>
     public static StagedStore InEmptyDirectory(string directory)
@@ -78,13 +89,13 @@ internal sealed class StagedStore : IImportTarget
             throw new IOException($"{found.FullName} is not empty. An import or a restore needs an empty directory.");
         }
 
-        var staged = new StagedStore(found.FullName, Restoring, log: null) { _removes = (true, !exists) };
+        var staged = new StagedStore(found.FullName, Restoring, log: null);
         staged.Defend();
         Directory.CreateDirectory(staged.Folder);
         return staged;
     }
 
-    /// <summary>Why no server may make an empty store in a directory; null if a command has left nothing unfinished there.</summary>
+    /// <summary>Why no server may make a store in a directory; null if a command has left nothing unfinished there.</summary>
     public static string? FindUnfinished(string directory) => Directory.Exists(Path.Combine(directory, Restoring))
         ? $"{Path.GetFullPath(directory)} has a restore or import that did not end. Run it again, or delete {Restoring} there to start without its data."
         : null;
@@ -178,10 +189,7 @@ internal sealed class StagedStore : IImportTarget
                 }
             }
 
-            if (_removes.Directory)
-            {
-                Directory.Delete(_directory);
-            }
+            _removes.Folders?.Remove();
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -5,7 +5,6 @@ using Bayou.Hosting.Stores;
 using Bayou.Import;
 using Bayou.Import.JetStream;
 using Bayou.Import.JetStreamCluster;
-using Bayou.Storage.Disk;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Hosting.Takeover;
@@ -18,6 +17,9 @@ namespace Bayou.Hosting.Takeover;
 internal sealed class ClusterTakeover
 {
     private const int LooksPerAnnouncement = 10;
+
+    /// <summary>A server that has joined a cluster later does not know of its takeover. The routes bring the others within so many looks.</summary>
+    private const int LooksForWitness = 50;
 
     private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReminderPause = TimeSpan.FromSeconds(30);
@@ -102,17 +104,23 @@ internal sealed class ClusterTakeover
             }
         }
 
+        for (var waited = 0; waited < LooksForWitness && _peers.Met is not { IsTakenOver: true }; waited++)
+        {
+            await timer.WaitForNextTickAsync(cancellation);
+        }
+
         if (_peers.Met is not { IsTakenOver: true } cluster)
         {
-            log.Warn($"The streams of nats-server in {_files.Name} are not read: this server joins a cluster of Bayou. Nothing is merged");
-            return;
+            throw new SourceException(
+                $"The streams of nats-server in {_files.Name} are not read: the routes lead to a cluster of Bayou that has other streams. Nothing is merged. "
+                    + "To take them over, stop the servers of that cluster. To join it without them, move them out of the way.");
         }
 
         TakeoverNote.Write(_options.Streaming.Directory, _files, cluster.Awaited);
         log.Tell("The streams of the cluster have been taken over. This server joins it, and gets its replicas from there");
     }
 
-    private static long RoomOf(ServerOptions options) => new DriveInfo(RealDisk.CreateFolder(options.Streaming.Directory).FullName).AvailableFreeSpace;
+    private static long RoomOf(ServerOptions options) => new DriveInfo(new MissingFolders(options.Streaming.Directory).Base).AvailableFreeSpace;
 
     private async Task<bool> TryTakeOverAsync(
         TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)

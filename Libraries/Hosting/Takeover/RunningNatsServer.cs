@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Import.JetStream;
@@ -34,19 +33,24 @@ internal static class RunningNatsServer
         }
     }
 
-    /// <summary>With the same configuration, a nats-server that still runs has the port for clients.</summary>
-    /// <exception cref="SourceException">The port is taken.</exception>
-    public static void RequireFreePort(GatewayOptions options)
+    /// <summary>
+    /// With the same configuration, a nats-server that still runs has the ports. And a start that failed on one of them afterwards would leave its store.
+    /// </summary>
+    /// <exception cref="SourceException">A port is taken.</exception>
+    public static void RequireFreePorts(ServerOptions options)
     {
-        try
+        foreach (var port in ServerPort.AllOf(options))
         {
-            SystemNetwork.Instance.Reserve(new IPEndPoint(options.Host, Math.Max(0, options.Port))).Dispose();
-        }
-        catch (SocketException exception)
-        {
-            throw new SourceException(
-                $"Cannot listen on port {options.Port}: {exception.Message}. If nats-server is still running, stop it before its files are taken over.",
-                exception);
+            try
+            {
+                SystemNetwork.Instance.Reserve(new IPEndPoint(port.Host, port.Number)).Dispose();
+            }
+            catch (SocketException exception)
+            {
+                throw new SourceException(
+                    $"Cannot listen on port {port.Number}: {exception.Message}. If nats-server is still running, stop it before its files are taken over.",
+                    exception);
+            }
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Importing;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
@@ -32,48 +31,10 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private long Now => UnixTime.ToNanoseconds(_time.GetUtcNow());
 
-    /// <summary>
-    /// The files of nats-server that a start has to take over; null if there are none. If there are some that it must leave alone, the operator is warned.
-    /// </summary>
-    public static LocalFiles? FindDue(ServerOptions options, Action<string> warn)
-    {
-        if (options is not { Role: ServerRole.Server, Gateway.JetStream: { IsEnabled: true, StoreDirectory: { } source } })
-        {
-            return null;
-        }
-
-        var directory = options.Streaming.Directory;
-        var isPossible = options is { Streaming.Store: StoreKind.File, Peers: null or { ByRoutes: true } };
-        if (isPossible && !StagedStore.Exists(directory))
-        {
-            return LocalFiles.Find(source);
-        }
-
-        try
-        {
-            if (LocalFiles.Find(source) is { } files && !(TakeoverNote.Exists(directory) && TakeoverNote.Matches(directory, files)))
-            {
-                var sight = TakeoverNote.Exists(directory) ? "nats-server has written there since they were taken over"
-                    : isPossible ? $"{Path.GetFullPath(directory)} has a store of Bayou already"
-                    : "a start takes them over only into files, and not in a cluster of streaming.cluster";
-                warn($"The streams of nats-server in {files.Name} are not read: {sight}. Nothing is merged. To make a new store from them, run "
-                    + $"\"bayou import --from {source} -dir NEW\" with the flags of this server, and start it with -dir NEW. "
-                    + "If they are not needed, remove them.");
-            }
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            warn($"The files of nats-server in {source} cannot be looked at: {exception.Message}");
-        }
-
-        return null;
-    }
-
     /// <summary>Takes over the files of a server alone into the server's directory.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public async Task RunAtStartAsync(LocalFiles files, CancellationToken cancellation)
     {
-        RunningNatsServer.RequireFreePort(options.Gateway);
         await using var target = new StagedStore(options.Streaming.Directory);
         await RunAsync([files], target, TakeoverOccasion.Start, cancellation);
     }
@@ -114,7 +75,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             RequireNoProblems();
             if (target is StagedStore staged)
             {
-                TakeoverNote.Write(staged.Folder, local[0], awaited: Guid.Empty);
+                TakeoverNote.Write(staged.Folder, local[0], awaited: Guid.Empty, local.Skip(1));
             }
         });
         Tell(tallies, isDryRun: false);
@@ -140,6 +101,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         var before = watched.ConvertAll(static files => files.Fingerprint(withTimes: true));
         var tallies = MakePlan(servers, occasion, cancellation).Streams.Select(stream => ImportWriter.Rehearse(stream, Now, Report)).ToList();
         Tell(tallies, isDryRun: true);
+        StoreLimits.FindExcess(options.Gateway, tallies.ConvertAll(static tally => tally.Size)).ForEach(log.Warn);
         if (FindChanged(watched, before) is { } changed)
         {
             log.Warn($"The files in {changed.Name} have changed while they were read, so nats-server is still running. {Caution}");

@@ -5,28 +5,32 @@ namespace Bayou.Hosting.Takeover;
 
 /// <summary>
 /// A file beside the store. Its first line says in which state the files of nats-server were when they were taken over, and its second one which cluster
-/// has their streams, if another server has made it.
+/// has their streams, if another server has made it. Further lines are like the first, for the other directories of an import.
 /// </summary>
 internal static class TakeoverNote
 {
     private const string Name = "TAKEOVER";
 
-    public static bool Exists(string directory) => File.Exists(Path.Combine(directory, Name));
+    public static bool Exists(string directory) => File.Exists(StagedStore.PathOf(directory, Name));
 
     /// <summary>Whether the files are still as they were then.</summary>
     public static bool Matches(string directory, LocalFiles files) =>
-        File.ReadLines(Path.Combine(directory, Name)).FirstOrDefault() == files.Fingerprint(withTimes: false);
+        File.ReadLines(StagedStore.PathOf(directory, Name)).Contains(files.Fingerprint(withTimes: false), StringComparer.Ordinal);
 
     /// <summary>The only cluster that the server may join; empty for any.</summary>
     public static Guid ReadAwaited(string directory) =>
-        Exists(directory) && Guid.TryParse(File.ReadLines(Path.Combine(directory, Name)).ElementAtOrDefault(1), out var cluster) ? cluster : Guid.Empty;
+        Exists(directory) && Guid.TryParse(File.ReadLines(StagedStore.PathOf(directory, Name)).ElementAtOrDefault(1), out var cluster)
+            ? cluster
+            : Guid.Empty;
 
     public static void Delete(string directory) => File.Delete(Path.Combine(directory, Name));
 
     /// <summary>Also notes the choice of the directory, so that a store from a trial in the working folder does not stop the next start.</summary>
-    public static void Write(string directory, LocalFiles files, Guid awaited)
+    public static void Write(string directory, LocalFiles files, Guid awaited, params IEnumerable<LocalFiles> others)
     {
         ChoiceNote.Write(directory);
-        NoteFile.Write(directory, Name, $"{files.Fingerprint(withTimes: false)}\n{awaited}\n");
+        CreationNote.Write(directory);
+        var more = string.Concat(others.Select(static other => other.Fingerprint(withTimes: false) + "\n"));
+        NoteFile.Write(directory, Name, $"{files.Fingerprint(withTimes: false)}\n{awaited}\n{more}");
     }
 }

@@ -18,6 +18,8 @@ internal sealed class Site : IDisposable
         Configure(jetStream, more);
     }
 
+    public ServerLaunch Launch => _launch;
+
     public int Port => _launch.Port;
 
     public int MonitoringPort => _launch.MonitoringPort;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Bayou.ProcessTests.Importing;
 using Bayou.ProcessTests.Tracing;
 using Bayou.TestKit;
@@ -29,9 +30,43 @@ public sealed class TakeoverTests
         Assert.Contains("has a store of Bayou already", (await ImportAsync(site)).Error, StringComparison.Ordinal);
 
         await (await FillAsync(site, count: 2)).DisposeAsync();
+        Assert.Contains("nats-server has written there since", await WrongDataTests.RefusalOfAsync(site.Launch), StringComparison.Ordinal);
+
+        // The store of an earlier release goes on.
+        File.Delete(Path.Combine(site.Store, "CREATED"));
         await using var bayou = await site.StartBayouAsync();
         Assert.Contains("nats-server has written there since they were taken over", bayou.Log, StringComparison.Ordinal);
         Assert.Contains($"bayou import --from {site.Store} -dir NEW", bayou.Log, StringComparison.Ordinal);
+        Assert.Equal(3, await CountAsync(site));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Any_port_in_use_stops_a_start_before_its_takeover()
+    {
+        using var site = new Site();
+        await (await FillAsync(site, count: 1)).DisposeAsync();
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        site.Configure(more: $$"""websocket { listen: "{{taken.LocalEndpoint}}", no_tls: true }""");
+
+        Assert.Contains("Address already in use", await WrongDataTests.RefusalOfAsync(site.Launch), StringComparison.Ordinal);
+        Assert.Equal(["jetstream"], Directory.GetFileSystemEntries(site.Store).Select(Path.GetFileName));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Standby_takes_over_when_the_server_that_had_the_directory_has_made_no_store()
+    {
+        using var site = new Site();
+        await (await FillAsync(site, count: 3)).DisposeAsync();
+        site.Configure(more: "streaming { ft_group: pair }");
+        await using var held = File.Open(Path.Combine(site.Store, "LOCK"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
+        await using var standby = site.BeginBayou();
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        await held.DisposeAsync();
+        await standby.WaitForLogAsync("Streaming Server is ready");
         Assert.Equal(3, await CountAsync(site));
     }
 
@@ -93,7 +128,7 @@ public sealed class TakeoverTests
         var refused = await ImportAsync(site);
         Assert.Equal(1, refused.ExitCode);
         Assert.Matches("^DAMAGED .*/ORDERS/msgs/1.blk at .* before message 6 cannot be read$", Assert.Single(refused.Output.Split('\n'), IsDamage));
-        Assert.Equal(["LOCK", "jetstream"], Directory.GetFileSystemEntries(site.Store).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(["jetstream"], Directory.GetFileSystemEntries(site.Store).Select(Path.GetFileName));
 
         site.Configure(more: "bayou { takeover { skip_damaged: true } }");
         await using var bayou = await site.StartBayouAsync();

@@ -112,6 +112,48 @@ public sealed class StoreTakeoverTests : IDisposable
     }
 
     [Fact]
+    public async Task DryRun_NamesTheLimitThatTheStreamsExceed()
+    {
+        await RunAsync(Stream(), "jetstream { max_file_store: 100 }");
+        Assert.StartsWith("The streams take 102 bytes, and max_file_store is 100.", _log[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task RefusedTakeover_LeavesNoFolderAndNoLock()
+    {
+        var files = Save(Stream().With("meta.sum", [1]), "nats");
+        var takeover = new StoreTakeover(Loading.Options("jetstream {}", "-dir", _directory.File("a/b")), new TakeoverLog(_log.Add, _log.Add));
+        await Assert.ThrowsAsync<SourceException>(() => takeover.RunAtStartAsync(files, TestContext.Current.CancellationToken));
+        Assert.Equal([_directory.File("nats")], Directory.GetFileSystemEntries(_directory.Path));
+    }
+
+    [Fact]
+    public async Task DirectoryOfAKilledRestore_TakesNoTakeover()
+    {
+        var files = Save(Stream(), "nats");
+        Directory.CreateDirectory(_directory.File("new/restore.partial"));
+        var takeover = new StoreTakeover(Loading.Options("jetstream {}", "-dir", _directory.File("new")), new TakeoverLog(_log.Add, _log.Add));
+        var refusal = await Assert.ThrowsAsync<IOException>(() => takeover.RunAtStartAsync(files, TestContext.Current.CancellationToken));
+        Assert.Contains("has a restore or import that did not end", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>The server that starts on the store may be that of any of the directories.</summary>
+    [Fact]
+    public async Task ImportOfSeveralDirectories_NotesEachOfThem()
+    {
+        NatsFiles[] servers = [Stream(), Stream().With("msgs/2.blk", BlockOf(2, 4))];
+        Array.ForEach(servers, static files => files.Files["$SYS/_js_/_meta_/peers.idx"] = [1, 0, 0, 0, 1, 0, 0, 0, .. "aaaaaaaa"u8]);
+        LocalFiles[] saved = [Save(servers[0], "n1"), Save(servers[1], "n2")];
+        await using (var target = new StagedStore(_directory.File("new")))
+        {
+            await new StoreTakeover(Loading.Options("jetstream {}, bayou { takeover { skip_damaged: true } }"), new TakeoverLog(_log.Add, _log.Add))
+                .RunAsync(saved, target, TakeoverOccasion.Command, TestContext.Current.CancellationToken);
+        }
+
+        Assert.All(saved, files => Assert.True(TakeoverNote.Matches(_directory.File("new"), files)));
+    }
+
+    [Fact]
     public void StoreOfNatsStreaming_IsNotHiddenByANewOne()
     {
         File.WriteAllBytes(_directory.File("server.dat"), []);

@@ -155,7 +155,7 @@ public sealed class CommandLineTests
     [InlineData("cluster { port: 1, authorization { token: x } }", "bayou: bayou.conf:1:36: cluster.authorization has no token: use user and password")]
     [InlineData("cluster { port: 1, advertise: 'a:b' }",
         "bayou: bayou.conf:1:20: advertise must be an address \"host:port\" that other servers can connect to, not \"a:b\"")]
-    [InlineData("port: 7\ncluster { port: 7 }", "bayou: bayou.conf:2:11: cluster.port 7 is also port or http_port: each needs a port of its own")]
+    [InlineData("port: 7\ncluster { port: 7 }", "bayou: bayou.conf:2:11: port and cluster.port are both 7: each needs a port of its own")]
     [InlineData("lame_duck_duration: '10s'", "bayou: bayou.conf:1:1: lame_duck_duration must be at least \"30s\", not \"10s\"")]
     [InlineData("lame_duck_grace_period: '3m'", "bayou: bayou.conf:1:1: lame_duck_grace_period must be shorter than lame_duck_duration (2m0s), not 3m0s")]
     public void WrongClusterAndLameDuck_AreRefused(string text, string expected) => Assert.Equal(expected, Errors(LoadText(text))[0]);

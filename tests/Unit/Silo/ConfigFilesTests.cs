@@ -134,7 +134,7 @@ public sealed class ConfigFilesTests
     [InlineData("ping_interval: '-1s'", "bayou.conf:1:1: ping_interval must be above zero, not -1s")]
     [InlineData("authorization { token: t, timeout: -1 }", "bayou.conf:1:27: authorization.timeout must be above zero, not -1s")]
     [InlineData("cluster { port: 1, node_id: a }, bayou { silo_port: 7, gateway_port: 7 }",
-        "bayou.conf:1:42: silo_port and gateway_port are both 7: each needs a port of its own")]
+        "bayou.conf:1:56: bayou.silo_port and bayou.gateway_port are both 7: each needs a port of its own")]
     [InlineData("streaming { id: '' }", "bayou.conf:1:13: cluster_id is empty")]
     [InlineData("streaming { cid: 'a b' }", "bayou.conf:1:13: cluster_id must be a name without spaces, '/' and wildcards, not \"a b\"")]
     [InlineData("streaming { cid: '*' }", "bayou.conf:1:13: cluster_id must be a name without spaces, '/' and wildcards, not \"*\"")]

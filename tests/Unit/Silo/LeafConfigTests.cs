@@ -7,7 +7,7 @@ namespace Bayou.Unit.Silo;
 public sealed class LeafConfigTests
 {
     [Theory]
-    [InlineData("leafnodes { port: 4222 }", "leafnodes.port 4222 is also another port")]
+    [InlineData("leafnodes { port: 4222 }", "port and leafnodes.port are both 4222")]
     [InlineData("leafnodes { port: 7422, min_version: '2.7.0' }", "at least \"2.8.0\"")]
     [InlineData("leafnodes { port: 7422, compression: zip }", "off, accept, s2_auto or s2_fast")]
     [InlineData("leafnodes { port: 7422, authorization { user: a, users: [ { user: b } ] } }", "can have user, nkey or users, not several of them")]

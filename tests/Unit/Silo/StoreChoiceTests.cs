@@ -87,6 +87,23 @@ public sealed class StoreChoiceTests : IDisposable
         Assert.StartsWith($"Both {Named}, which store_dir names, and {Former} have data", refusal.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>A copy that is made while the server runs has its identity, number of starts and notes, and may lack any number of messages.</summary>
+    [Theory]
+    [InlineData(Held.Data)]
+    [InlineData(Held.DataAfterThisRelease)]
+    public void CopyOfTheFormerDirectory_IsRefused(Held held)
+    {
+        Fill(Former, held);
+        foreach (var file in Directory.GetFiles(Former, "*", SearchOption.AllDirectories).Where(static file => Path.GetFileName(file) != "BALLAST"))
+        {
+            var copy = new FileInfo(Path.Combine(Named, Path.GetRelativePath(Former, file)));
+            copy.Directory!.Create();
+            File.Copy(file, copy.FullName);
+        }
+
+        Assert.StartsWith("Both ", Assert.Throws<IOException>(() => StoreChoice.Settle(Load())).Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(Held.NatsStreams, Held.Data)]
     [InlineData(Held.NatsStreams, Held.Damage)]
@@ -139,7 +156,7 @@ public sealed class StoreChoiceTests : IDisposable
     [Fact]
     public async Task ServerThatCannotBeBuilt_LeavesNoStore()
     {
-        var loaded = LoadArguments("-dir", Named);
+        var loaded = LoadArguments("-dir", Path.Combine(Named, "a", "b"));
         var broken = new ServerFeature("Broken", static (_, _) => throw new NotSupportedException());
         await using var server = new BayouServer(loaded.Options!, loaded, NullLoggerFactory.Instance, [broken]);
         await Assert.ThrowsAsync<NotSupportedException>(() => server.StartAsync(TestContext.Current.CancellationToken));

@@ -39,7 +39,7 @@ public sealed class WebSocketConfigTests(TestCertificates certificates) : IClass
 
     [Theory]
     [InlineData("websocket { port: 8080 }", "websocket needs a tls block, or no_tls: true")]
-    [InlineData("websocket { port: 4222, no_tls: true }", "websocket.port 4222 is also port or http_port")]
+    [InlineData("websocket { port: 4222, no_tls: true }", "port and websocket.port are both 4222")]
     [InlineData("websocket { port: 8080, no_tls: true, allowed_origins: [ 'a.test' ] }",
         "allowed_origins must be origins such as \"https://www.example.com\", not \"a.test\"")]
     [InlineData("websocket { port: 8080, no_tls: true, authorization { password: b } }", "websocket.authorization needs a user for its password")]

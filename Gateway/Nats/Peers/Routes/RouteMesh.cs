@@ -64,6 +64,7 @@ public sealed partial class RouteMesh : IClusterName
         _streamingId = streamingId;
         _turn = turn;
         _logger = logger;
+        _namesItself = options.Routes.Any(route => addresses.IsOwnRoute(route, options));
         _table = new RouteTable(identity.Id, identity.Name, options.Name ?? ServerIdentity.NewName(), isClusterDynamic: options.Name is null);
     }
 
@@ -769,7 +770,7 @@ public sealed partial class RouteMesh : IClusterName
 
 /// <summary>The routes that a server's configuration names, at one moment.</summary>
 /// <param name="Count">The number of configured routes.</param>
-/// <param name="NamesItself">Whether one of the routes has led back to this server.</param>
+/// <param name="NamesItself">Whether one of the routes has this server's address, or has led back to it.</param>
 /// <param name="Reached">Ids of the servers that the routes lead to.</param>
 /// <param name="Failures">A sentence for each route that cannot be reached.</param>
 public sealed record ConfiguredRoutes(int Count, bool NamesItself, IReadOnlyList<string> Reached, IReadOnlyList<string> Failures);

@@ -41,6 +41,17 @@ public sealed class RouteMeshTests
     }
 
     [Theory]
+    [InlineData("127.0.0.1", "127.0.0.1", 6222, true)]
+    [InlineData("0.0.0.0", "localhost", 6222, true)]
+    [InlineData("127.0.0.1", "127.0.0.2", 6222, false)]
+    [InlineData("0.0.0.0", "127.0.0.1", 6223, false)]
+    public void OwnRoute_IsKnownBeforeItIsDialed(string listening, string host, int port, bool isOwn)
+    {
+        var mesh = NewMesh(new ClusterOptions { Host = System.Net.IPAddress.Parse(listening), Port = 6222, Routes = [new RouteUrl(host, port)] });
+        Assert.Equal(isOwn, mesh.Survey().NamesItself);
+    }
+
+    [Theory]
     [InlineData("p", 1)]
     [InlineData("guessed", 0)]
     public void Invitation_IsHeededFromThoseWhoKnowThePassword(string password, int dialed)
