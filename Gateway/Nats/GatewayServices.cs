@@ -87,7 +87,7 @@ public static class GatewayServices
                 ? new ReplyWays(name, provider.GetRequiredService<ServerIdentity>().Id, provider.GetRequiredService<TimeProvider>())
                 : null)
             {
-                OffersLongAcks = options.Leaves.IsUsed && options.JetStream is { Domain: not null, HasLongAckSubjects: not false },
+                OffersLongAcks = options.Leaves.IsUsed && options.JetStream.HasLongAckSubjects is not false,
             });
         }
 

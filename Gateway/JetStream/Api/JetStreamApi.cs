@@ -76,7 +76,7 @@ internal sealed partial class JetStreamApi
             Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
             IsAlwaysLong = isAlwaysLong,
             IsLongForLeaves = _router.OffersLongAcks && !isAlwaysLong && !isInRegion,
-            Marks = catalog.SuperCluster is null ? null : stream => Streams!.Account.FollowMark(stream),
+            Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream) : null,
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
@@ -538,9 +538,16 @@ internal sealed partial class JetStreamApi
         /// <summary>Routes an ack by the stream's mark in its subject, not by the stream's name.</summary>
         private Target Aim(Target named, ReadOnlySpan<byte> token)
         {
-            if (api.SuperCluster is not { } cluster || StreamMark.Read(token) is not { } mark)
+            if (StreamMark.Read(token) is not { } mark)
             {
                 return token.IsEmpty ? named : named with { Mark = token.ToArray() };
+            }
+
+            if (api.SuperCluster is not { } cluster)
+            {
+                // Another site may have the same domain, or none like this one.
+                var own = api.Streams.Account.FindInCatalog(Encoding.UTF8.GetString(named.Stream));
+                return named with { Mark = token.ToArray(), IsOutOfReach = own is not null && !mark.Fits(own.Created) };
             }
 
             var home = api.Streams.Account.FindHome(Encoding.UTF8.GetString(named.Stream), mark);

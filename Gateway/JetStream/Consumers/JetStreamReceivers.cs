@@ -45,7 +45,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     /// <summary>Whether the subjects are long only because the server has leaves, and so only while its whole cluster takes them.</summary>
     public bool IsLongForLeaves { get; init; }
 
-    /// <summary>Returns a function that reads a stream's current mark, by the stream's name; null outside a super-cluster.</summary>
+    /// <summary>Returns a function that reads a stream's current mark, by the stream's name; null on a server with neither regions nor leaves.</summary>
     public Func<string, Func<StreamMark>>? Marks { get; init; }
 
     /// <summary>Acknowledges a consumer's messages up to a sequence, for a client that has answered flow control.</summary>
@@ -335,13 +335,13 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 (_mark, _ending) = (mark, Encoding.UTF8.GetBytes($".{mark}"));
             }
 
-            var prefix = receivers.FallsBackToShort ? _shortAcks! : _acks;
-            var needed = prefix.Length + AckSubject.MaxNumberBytes + _ending.Length;
+            var (prefix, ending) = receivers.FallsBackToShort ? (_shortAcks!, Array.Empty<byte>()) : (_acks, _ending);
+            var needed = prefix.Length + AckSubject.MaxNumberBytes + ending.Length;
             target = needed <= target.Length ? target : new byte[needed];
             var length = AckSubject.Write(
                 target, prefix, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending));
-            _ending.CopyTo(target[length..]);
-            return target[..(length + _ending.Length)];
+            ending.CopyTo(target[length..]);
+            return target[..(length + ending.Length)];
         }
 
         private ReadOnlySpan<byte> HeadersOf(ReadOnlySpan<byte> own, int payloadLength, string? pinId) => !_config.HeadersOnly && pinId is null

@@ -105,10 +105,10 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
         async Task LookAsync() => _views.Set(name, (await AskAsync(name) is { IsCapturing: false }, time.GetTimestamp()));
     }
 
-    /// <summary>The means to read a stream's present mark without allocating. In a super-cluster only.</summary>
+    /// <summary>The means to read a stream's present mark without allocating.</summary>
     public Func<StreamMark> FollowMark(string name)
     {
-        var (key, cluster) = (KeyOf(name), SuperCluster!.Name);
+        var (key, cluster) = (KeyOf(name), SuperCluster?.Name ?? "");
         return () => StreamMark.Of(cluster, catalog.Find(key));
     }
 

@@ -8,8 +8,8 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream.SuperClusters;
 
 /// <summary>
-/// The last token of an ack subject in a super-cluster. It distinguishes the delivering stream from others of the same name, in which the ack would remove the
-/// wrong message.
+/// The last token of an ack subject on a server with regions or leaves. It distinguishes the delivering stream from others of the same name, in which the ack
+/// would remove the wrong message.
 /// </summary>
 /// <param name="Cluster">A hash of the name of the cluster that delivered.</param>
 /// <param name="Creation">A hash of the stream's creation time, which a move keeps; 0 if that is not known, as for the view of a channel.</param>

@@ -44,7 +44,7 @@ public sealed record JetStreamOptions
 
     /// <summary>
     /// Whether the subjects of acks and flow control name domain and account (<c>feature_flags { js_ack_fc_v2 }</c>). Default null: they do for consumers that
-    /// take acks, on a server that has a domain and leaves. In a super-cluster they do so even if this is false.
+    /// take acks, on a server that has leaves. In a super-cluster they do so even if this is false.
     /// </summary>
     public bool? HasLongAckSubjects { get; init; }
 

@@ -119,6 +119,25 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         Assert.Equal(0, await CountPendingAsync(owner, "JOBS"));
     }
 
+    [Theory, InlineData(null), InlineData("shop")]
+    public async Task An_ack_counts_only_in_its_own_stream_where_sites_have_the_same_domain_or_none(string? domain)
+    {
+        var (hub, shops) = (Add('n', "hub"), Add("BB", "shop"));
+        await hub.StartAsync($"leafnodes {{ {hub.Listen} }}");
+        await Task.WhenAll(shops.Select(shop => shop.StartAsync($"{shop.JetStream(domain)}leafnodes {{ remotes: [ {{ url: {hub.Url()} }} ] }}")));
+        var (near, far) = (await shops[0].ConnectAsync(), await shops[1].ConnectAsync());
+        await FillAsync(near, "JOBS", "near");
+        await FillAsync(far, "JOBS", "far");
+        await PullAsync(far, "JOBS");
+        await Site.SettleAsync(near, far);
+
+        Assert.False((await near.RequestAsync((await PullAsync(near, "JOBS")).ReplyTo, "+ACK"u8)).IsNoResponders);
+        await Site.SettleAsync(near, far);
+        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+
+        Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
+    }
+
     /// <summary>Makes a stream with a consumer <c>worker</c> and one job.</summary>
     private static async Task FillAsync(NatsConnection owner, string stream, string subject)
     {

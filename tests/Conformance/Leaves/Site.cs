@@ -42,7 +42,7 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
     /// <summary>The URL of the port for leaves, in quotes. The password of a user is its name.</summary>
     public string Url(string? user = null) => $"\"nats-leaf://{(user is null ? "" : $"{user}:{user}@")}127.0.0.1:{LeafPort}\"";
 
-    public string JetStream(string domain) => $"jetstream {{ domain: {domain}, store_dir: \"{_directory.File("store")}\" }}\n";
+    public string JetStream(string? domain) => $"jetstream {{ {(domain is null ? "" : $"domain: {domain}, ")}store_dir: \"{_directory.File("store")}\" }}\n";
 
     public string Cluster(string cluster, IEnumerable<Site> members) => $"cluster {{ name: {cluster}, listen: \"127.0.0.1:{ClusterPort}\", "
         + $"routes: [ {string.Join(", ", members.Select(static one => $"\"nats://127.0.0.1:{one.ClusterPort}\""))} ] }}\n";

@@ -98,7 +98,7 @@ internal static class JetStreamSchema
             .Means("The same as `jetstream.store_dir`."),
         Option.Checked<ServerOptions>("feature_flags", OptionType.Block, (o, _, entry, _) => With(o, j => ReadFlags(j, entry)))
             .Means("`js_ack_fc_v2: true` puts domain and account into the subjects of acks, and `false` keeps them out on a server with "
-                + "[a domain and leaves](../operate/leaves.md#subjects-of-acks). Other flags have no effect."),
+                + "[leaves](../operate/leaves.md#subjects-of-acks). Other flags have no effect."),
     ];
 
     /// <summary>Reads the switch or the block. A block enables JetStream unless it says otherwise.</summary>
