@@ -92,7 +92,8 @@ public sealed class JetStreamGateway : IDisposable
 
         StreamPublisher Listen(StreamSettings stream)
         {
-            var api = Find(ChannelKey.Parse(stream.Name).Account);
+            var key = ChannelKey.Parse(stream.Name);
+            var api = Find(key.Account);
             return new StreamPublisher(
                 AccountStreams.Shown(stream),
                 options.JetStream.Domain,
@@ -104,6 +105,7 @@ public sealed class JetStreamGateway : IDisposable
                 api.Advisories,
                 streaming.SenderSubjects.Count > 0 ? service.Senders : null)
             {
+                Retirement = ForwardOptions.IsOutbox(key.Name) ? new OutboxRetirement(settings, key.Account) : null,
                 HasQuota = () => api.Streams.Account.HasByteLimit || settings.Options.JetStream is { MaxFileBytes: > 0 } or { MaxMemoryBytes: > 0 },
                 Handover = SuperCluster is not { } cluster ? null
                     : (held, (home, in message) => cluster.Publishes.TrySend(home, api.Router, stream.Name, message)),

@@ -72,7 +72,7 @@ public static class JetStreamServices
     {
         var jetStream = provider.GetRequiredService<JetStreamGateway>();
         var outboxes = new Outboxes(
-            jetStream.Ready,
+            jetStream.Catalog,
             jetStream.Find,
             provider.GetRequiredService<HubConnections>(),
             provider.GetRequiredService<CurrentSettings>(),

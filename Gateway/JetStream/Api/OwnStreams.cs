@@ -44,7 +44,7 @@ internal sealed partial class OwnStreams(
         foreach (var stream in catalog.All.Where(stream => stream.Replicas < serverCount && stream.Allows(StreamUse.Change)))
         {
             var key = ChannelKey.Parse(stream.Name);
-            var replicas = FindConfigured(options, key) is { } configured ? Math.Min(ReplicasFor(configured, serverCount), serverCount) : 0;
+            var replicas = FindConfigured(options, key, stream) is { } configured ? Math.Min(ReplicasFor(configured, serverCount), serverCount) : 0;
             if (stream.Replicas < replicas && catalog.HasJetStream(key.Account))
             {
                 yield return new Growth(find(key.Account), stream, replicas, logger);
@@ -53,15 +53,15 @@ internal sealed partial class OwnStreams(
     }
 
     /// <summary>The number of replicas that the settings name for a stream, which may be 0; null if this server does not use the stream for itself.</summary>
-    private static int? FindConfigured(GatewayOptions options, ChannelKey stream)
+    private static int? FindConfigured(GatewayOptions options, ChannelKey key, StreamSettings stream)
     {
-        if (ServerStreams.IsOfMqtt(stream.Name))
+        if (ServerStreams.IsOfMqtt(key.Name))
         {
             return options.Mqtt.Port is null ? null : options.Mqtt.StreamReplicas;
         }
 
-        return ForwardOptions.IsOutbox(stream.Name)
-            ? options.Leaves.Remotes.FirstOrDefault(remote => remote.Account == stream.Account && remote.Forward?.Stream == stream.Name)?.Forward!.Replicas
+        return ForwardOptions.IsOutbox(key.Name)
+            ? new OutboxOwners(options.Leaves.Remotes, key.Account).FindOwner(SettingsCodec.ConfigOf(AccountStreams.Shown(stream)))?.Replicas
             : null;
     }
 

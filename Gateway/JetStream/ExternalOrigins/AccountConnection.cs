@@ -34,7 +34,7 @@ internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPubl
     }
 
     /// <summary>Checks and encodes a subject. Its parts come from a stream's owner and from the other server, and no parser here has validated them.</summary>
-    private static byte[] Encode(string subject) =>
+    public static byte[] Encode(string subject) =>
         Encoding.UTF8.GetBytes(subject) is { Length: <= 3000 } bytes && SubjectRules.IsValid(bytes) && !subject.AsSpan().ContainsAny(" \t\r\n")
             ? bytes
             : throw new IOException("a subject of the origin is not valid, or too long");

@@ -16,6 +16,9 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class RemoteApi(IRemoteConnection connection, string prefix, string inboxes, TimeProvider time) : IAsyncDisposable
 {
+    /// <summary>A connection whose round trip is always long looks busy for ever.</summary>
+    private const int MaxBusyWaits = 12;
+
     /// <summary>A clustered nats-server takes four seconds to find that a stream of a list does not answer.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
@@ -28,6 +31,9 @@ internal sealed class RemoteApi(IRemoteConnection connection, string prefix, str
     public IRemoteConnection Connection => connection;
 
     public TimeProvider Time => time;
+
+    /// <summary>Is asked after a timeout whether the answer may still be on its way, so that a large one is not requested twice; null for never.</summary>
+    public Func<CancellationToken, Task<bool>>? IsBusyAsync { get; init; }
 
     public static string NewName() => Chance.SecretHex(16);
 
@@ -56,7 +62,7 @@ internal sealed class RemoteApi(IRemoteConnection connection, string prefix, str
         try
         {
             var isSent = await connection.PublishAsync($"{prefix}.{request}", inbox, Encoding.UTF8.GetBytes(body), headers);
-            var answer = isSent ? await awaited.Reply.WaitAsync(Timeout, time, end) : default;
+            var answer = isSent ? await AwaitAnswerAsync(awaited.Reply, end) : default;
             return !isSent || HeaderBlock.HasStatus(answer.Headers) ? throw new UnansweredException($"no responders on {Show(request)}")
                 : ApiJson.TryRead<T>(answer.Payload, out var read) ? read
                 : throw new IOException($"the answer on {Show(request)} is not one of JetStream");
@@ -85,6 +91,24 @@ internal sealed class RemoteApi(IRemoteConnection connection, string prefix, str
         if (_subscription is { IsCompletedSuccessfully: true } subscribed)
         {
             await (await subscribed).DisposeAsync();
+        }
+    }
+
+    private async Task<ReceivedMessage> AwaitAnswerAsync(Task<ReceivedMessage> answer, CancellationToken end)
+    {
+        for (var waitCount = 0; ; waitCount++)
+        {
+            try
+            {
+                return await answer.WaitAsync(Timeout, time, end);
+            }
+            catch (TimeoutException) when (IsBusyAsync is { } isBusy && waitCount < MaxBusyWaits)
+            {
+                if (!await isBusy(end) && !answer.IsCompleted)
+                {
+                    throw;
+                }
+            }
         }
     }
 

@@ -35,6 +35,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     private readonly AccountConnection _connection = new(() => (outbox.Api.Router, outbox.Api.Replies));
     private readonly HubAcks _acks = new(time);
     private readonly OutboxQueue _queue = new(outbox, time);
+    private readonly RefusedMessages _refused = new(time);
 
     /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
     private ulong _searchedTo;
@@ -42,6 +43,9 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>Messages that the hub may have without an ack were first sent after this time; null if that is not known.</summary>
     private long? _sentSince;
+
+    /// <summary>The values of these two fields for the messages that wait, while a probe has them. Unknown for the probe of an earlier forwarder.</summary>
+    private (ulong LastSent, long? SentSince) _beforeProbe;
 
     /// <summary>The first message for which the hub has had no stream, and since when; null once it has passed.</summary>
     private (ulong Sequence, long Since)? _unwanted;
@@ -59,7 +63,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
-        await using var api = new RemoteApi(_connection, $"$JS.{_acks.Receiver.Domain}.API", "_INBOX", time);
+        var requests = new HubRequests(_connection, hub, time);
+        await using var api = new RemoteApi(requests, $"$JS.{_acks.Receiver.Domain}.API", "_INBOX", time) { IsBusyAsync = requests.IsBusyAsync };
         var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
         while (true)
         {
@@ -78,6 +83,13 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
                 outcome = new Outcome(0, "the connection has not carried its copy for MQTT sessions");
             }
 
+            if (outcome.Count > 0 && _queue.IsProbing)
+            {
+                await EndProbeAsync(hub, waiting[0], end);
+                (length, isInDoubt) = (1, true);
+                continue;
+            }
+
             if (outcome.Count > 0)
             {
                 await FinishAsync(hub, waiting[..outcome.Count], outcome.Aside, end);
@@ -86,6 +98,12 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             if (outcome.Problem is { } problem)
             {
                 status.Stand($"message {waiting[outcome.Count].Sequence} of {outbox.Name} waits: {problem}");
+                if (outcome.IsRefused && !IsStrict && _refused.IsProbeDue)
+                {
+                    _beforeProbe = (_lastSent, _sentSince);
+                    _refused.ProbedTo = await _queue.ProbeAsync(Math.Max(_refused.ProbedTo, waiting[outcome.Count].Sequence), _refused.MayPass, end);
+                }
+
                 await Task.Delay(Pause, time, end);
                 continue;
             }
@@ -106,6 +124,25 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>The hub's API is reached from a leaf only by its domain.</summary>
     private bool CanAskHub => _acks.Receiver.Domain is { Length: > 0 };
 
+    /// <summary>An owner who allows one message in flight asks for strict order.</summary>
+    private bool IsStrict => options.MaxInFlight == 1;
+
+    private async Task EndProbeAsync(HubConnection hub, StoredMessage probe, CancellationToken end)
+    {
+        var isStored = _acks.IsStored(probe.Sequence);
+        ((_lastSent, _sentSince), _beforeProbe) = (_beforeProbe, default);
+        await _queue.EndProbeAsync(isStored, end);
+        hub.Count(storedCount: isStored ? 1 : 0, asideCount: 0);
+        if (isStored)
+        {
+            _refused.NoteStored(probe);
+        }
+        else
+        {
+            _refused.NoteRefusedProbe(probe);
+        }
+    }
+
     private void ShowProgress()
     {
         if (_queue.HasAside && _asideReason is { } reason)
@@ -123,6 +160,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var wasAside = _queue.IsOffering;
         await _queue.FinishAsync(messages, aside, end);
         _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
+        _refused.ForgetUpTo(_queue.HasAside ? 0 : messages[^1].Sequence);
         _acks.ForgetBefore(messages[^1].Sequence + 1);
         hub.Count(storedCount: messages.Length - aside.Count, asideCount: wasAside ? 0 : aside.Count);
         foreach (var (sequence, reason) in aside)
@@ -144,7 +182,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
         try
         {
-            var doubted = waiting.Take(options.MaxInFlight).Where(message => message.Sequence > _searchedTo).ToList();
+            // They may have been sent under other settings.
+            var doubted = waiting.Take(ForwardOptions.MostInFlight).Where(message => message.Sequence > _searchedTo).ToList();
             foreach (var (place, message) in doubted.Index())
             {
                 if (!search.Knows(message))
@@ -184,7 +223,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     private async Task<Outcome> SendAsync(HubConnection hub, HubStreams streams, StoredMessage[] burst, CancellationToken end)
     {
         _sentSince = burst[0].Sequence > _lastSent ? time.GetTimestamp() : _sentSince;
-        _acks.ForgetBefore(burst[0].Sequence);
+        _acks.ForgetBefore(_queue.IsProbing ? 0 : burst[0].Sequence);
         _acks.Read();
         var (sent, unsent, wantsOthers) = (new List<ulong>(), new Dictionary<ulong, HubRefusal>(), new Lazy<bool>(() => hub.WantsAny(options.Subjects)));
         foreach (var message in burst)
@@ -204,14 +243,19 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
         hub.Flush();
         await AwaitAnswersAsync(hub, sent, end);
+        foreach (var message in burst.Where(message => _acks.IsStored(message.Sequence)))
+        {
+            _refused.NoteStored(message);
+        }
+
         var aside = new Dictionary<ulong, string>();
         foreach (var (place, message) in burst.Index().Where(one => !_acks.IsStored(one.Item.Sequence)))
         {
             var refusal = unsent.GetValueOrDefault(message.Sequence) ?? _acks.FindRefusal(message.Sequence)
                 ?? await AskAboutSilenceAsync(streams, message, end);
-            if (refusal is null || !SetsAside(refusal))
+            if (refusal is null || !(SetsAside(refusal) || (refusal.IsOfStream && !IsStrict && _refused.Judge(message))))
             {
-                return new Outcome(place, refusal?.Reason ?? _acks.ExplainSilence(message.Sequence)) { Aside = aside };
+                return new Outcome(place, refusal?.Reason ?? _acks.ExplainSilence(message.Sequence)) { Aside = aside, IsRefused = refusal?.IsOfStream is true };
             }
 
             aside[message.Sequence] = refusal.Reason;
@@ -222,15 +266,16 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>
     /// Takes a message that the receiver has not answered as refused, if the hub says that it has no stream for it. Null otherwise: the message may be stored,
-    /// so it must not be set aside and sent again much later.
+    /// so it must not be set aside and sent again much later. A probe is given up if the hub cannot be asked, or it would hold up the messages before it.
     /// </summary>
     private async Task<HubRefusal?> AskAboutSilenceAsync(HubStreams streams, StoredMessage message, CancellationToken end) =>
         CanAskHub && await streams.TakeAnyAsync([message.Subject], end) is false && await streams.TakeAnyAsync(options.Subjects, end) is { } takesOthers
             ? new HubRefusal(_acks.ExplainSilence(message.Sequence), StaysUnwanted(message, takesOthers))
+            : _queue.IsProbing && !CanAskHub ? new HubRefusal(_acks.ExplainSilence(message.Sequence), IsLasting: false)
             : null;
 
-    /// <summary>An owner who allows one message in flight asks for strict order. A message that is offered again has lost its place already.</summary>
-    private bool SetsAside(HubRefusal refusal) => _queue.IsOffering || (refusal.IsLasting && options.MaxInFlight > 1);
+    /// <summary>A message that is offered again has lost its place already. A refused probe goes back to its own.</summary>
+    private bool SetsAside(HubRefusal refusal) => _queue.IsProbing ? !refusal.IsInDoubt : _queue.IsOffering || (refusal.IsLasting && !IsStrict);
 
     /// <summary>Queues a message unless the hub has it, and returns why it cannot.</summary>
     private HubRefusal? Send(HubConnection hub, StoredMessage message, Lazy<bool> wantsOthers)
@@ -239,7 +284,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var obstacle = _acks.IsStored(message.Sequence) ? HubObstacle.None : hub.Send(new PublishedMessage
         {
             Subject = message.EncodeSubject(),
-            ReplyTo = _acks.Expect(message.Sequence),
+            ReplyTo = _acks.Expect(message.Sequence, message.Subject),
             Headers = ForwardedId.Add(outbox.Created, message),
             Payload = message.Payload,
         });
@@ -307,6 +352,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
                 await hub.SettleAsync().WaitAsync(end);
                 if (!await _acks.ReadAsync(limit, end))
                 {
+                    _acks.Conclude(hub.IsOurs ? sent : []);
                     return;
                 }
             }
@@ -320,5 +366,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     {
         /// <summary>The reasons of those that are set aside, by their sequences.</summary>
         public Dictionary<ulong, string> Aside { get; init; } = [];
+
+        /// <summary>Whether a stream has refused the next one.</summary>
+        public bool IsRefused { get; init; }
     }
 }

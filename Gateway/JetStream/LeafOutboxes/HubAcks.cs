@@ -15,6 +15,7 @@ internal sealed class HubAcks(TimeProvider time)
     private readonly string _inbox = $"_INBOX.{RemoteApi.NewName()}.";
     private readonly Channel<(ulong Sequence, RemotePubAck Ack)> _arrived = Channel.CreateBounded<(ulong, RemotePubAck)>(4 * ForwardOptions.MostInFlight);
     private readonly Dictionary<ulong, HubRefusal?> _answers = [];
+    private readonly RivalStreams _rivals = new(time);
 
     /// <summary>The messages that were sent, each with the last ack of a stream that is not the receiver.</summary>
     private readonly Dictionary<ulong, RemotePubAck?> _sent = [];
@@ -24,8 +25,13 @@ internal sealed class HubAcks(TimeProvider time)
     public string Subjects => _inbox + "*";
 
     /// <summary>Notes that a message is sent, and returns the subject for its answer.</summary>
-    public byte[] Expect(ulong sequence)
+    public byte[] Expect(ulong sequence, string subject)
     {
+        if (!Receiver.IsNamed)
+        {
+            _rivals.Expect(sequence, subject);
+        }
+
         _sent[sequence] = null;
         _answers.Remove(sequence);
         return Encoding.ASCII.GetBytes(_inbox + sequence.ToString(CultureInfo.InvariantCulture));
@@ -48,14 +54,28 @@ internal sealed class HubAcks(TimeProvider time)
         _answers[sequence] = null;
     }
 
+    /// <summary>Notes that no further answer to these messages comes.</summary>
+    public void Conclude(IEnumerable<ulong> sequences)
+    {
+        foreach (var sequence in sequences.Where(sequence => !Receiver.IsNamed && !IsStored(sequence)))
+        {
+            _rivals.Conclude(sequence);
+            if (_rivals.HaveStored(sequence))
+            {
+                _answers[sequence] = null;
+            }
+        }
+    }
+
     public bool IsStored(ulong sequence) => _answers.TryGetValue(sequence, out var error) && error is null;
 
-    public HubRefusal? FindRefusal(ulong sequence) => _answers.GetValueOrDefault(sequence);
+    public HubRefusal? FindRefusal(ulong sequence) =>
+        _answers.GetValueOrDefault(sequence) is { } refusal ? refusal with { Reason = refusal.Reason + DescribeRival(sequence) } : null;
 
     /// <summary>The reason for a message that the receiver has not answered.</summary>
     public string ExplainSilence(ulong sequence) => _sent.GetValueOrDefault(sequence) is { } other
         ? $"no stream of the hub acknowledges it, only {other.Stream} of the domain \"{other.Domain}\"; forward can name a domain and a stream"
-        : "no stream of the hub acknowledges it";
+        : "no stream of the hub acknowledges it" + DescribeRival(sequence);
 
     /// <summary>Reads the answers that have arrived; false if there are none.</summary>
     public bool Read()
@@ -64,6 +84,11 @@ internal sealed class HubAcks(TimeProvider time)
         while (_arrived.Reader.TryRead(out var answer))
         {
             hasRead = true;
+            if (!Receiver.IsNamed)
+            {
+                _rivals.Note(answer.Sequence, answer.Ack, Receiver.MayHaveSent(answer.Ack));
+            }
+
             if (_sent.ContainsKey(answer.Sequence) && !IsStored(answer.Sequence))
             {
                 Note(answer.Sequence, answer.Ack);
@@ -93,6 +118,10 @@ internal sealed class HubAcks(TimeProvider time)
         }
     }
 
+    private string DescribeRival(ulong sequence) => !Receiver.IsNamed && _rivals.FindHolder(sequence) is { } stream
+        ? $"; {stream} has it, but may be a stream of another leaf, so forward should name the hub's stream"
+        : "";
+
     private void Note(ulong sequence, RemotePubAck ack)
     {
         if (!Receiver.MayHaveSent(ack))
@@ -101,9 +130,12 @@ internal sealed class HubAcks(TimeProvider time)
         }
         else if (ack.Error is null)
         {
-            _answers[sequence] = null;
+            if (Receiver.IsNamed || _rivals.HaveStored(sequence))
+            {
+                _answers[sequence] = null;
+            }
         }
-        else if (FindRefusal(sequence) is not { IsLasting: false })
+        else if (_answers.GetValueOrDefault(sequence) is not { IsLasting: false })
         {
             // Of two refusals either may be the hub's. The passing one counts, since it sets nothing aside.
             _answers[sequence] = HubRefusal.Of(ack.Error);

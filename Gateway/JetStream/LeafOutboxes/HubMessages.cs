@@ -1,7 +1,9 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Transforms;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
@@ -22,6 +24,27 @@ internal sealed class HubMessages(RemoteApi api)
     /// <exception cref="IOException">The hub cannot say now.</exception>
     public async Task<IReadOnlyList<string>?> ListStreamsAsync(string subject, CancellationToken end) =>
         await AskAsync<RemoteNames>("STREAM.NAMES", new() { ["subject"] = subject }, end) is { } names ? names.Streams ?? [] : null;
+
+    /// <summary>The subject under which a stream stores the messages of another. The same one if the hub does not say, which it need not.</summary>
+    /// <exception cref="IOException">The hub cannot say now.</exception>
+    public async Task<string> FindStoredSubjectAsync(string stream, string subject, CancellationToken end)
+    {
+        try
+        {
+            return await AskAsync<RemoteStream>($"STREAM.INFO.{stream}", [], end) is { } info
+                && RemoteApi.Read<StreamConfig>(info.Config).SubjectTransform is { } given
+                && SubjectTransform.Parse(given.Source is "" ? ">" : given.Source, given.Destination, out var transform) is null && transform is not null
+                    ? Apply(transform)
+                    : subject;
+        }
+        catch (UnansweredException)
+        {
+            // A server further on may drop this request without a word.
+            return subject;
+        }
+
+        string Apply(SubjectTransform known) => known.TryApply(Encoding.UTF8.GetBytes(subject), out var stored) ? Encoding.UTF8.GetString(stored) : subject;
+    }
 
     /// <summary>The first message of a subject from a sequence on; without one, the last. Null if there is none, or if the hub may not be asked.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>

@@ -9,6 +9,9 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="Stream">The name of the only one; null for any.</param>
 internal sealed record HubReceiver(string? Domain, string? Stream)
 {
+    /// <summary>Whether the streams of other leaves can be told from it.</summary>
+    public bool IsNamed => Domain is { Length: > 0 } || Stream is not null;
+
     /// <summary>A hub without JetStream only passes messages on, so its greeting does not say where they are stored.</summary>
     public static HubReceiver Of(ForwardOptions options, HubConnection hub) =>
         new(options.HubDomain ?? (hub.Domain.Length > 0 || hub.HasJetStream ? hub.Domain : null), options.HubStream);

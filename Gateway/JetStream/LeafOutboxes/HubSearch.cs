@@ -17,8 +17,8 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     /// <summary>The sequence of the last message that was found in each stream. Later messages of the outbox follow it.</summary>
     private readonly Dictionary<string, ulong> _found = new(StringComparer.Ordinal);
 
-    /// <summary>The stream of each subject that was looked up, and its last message. They hold for as long as nothing is sent.</summary>
-    private readonly Dictionary<string, (string? Stream, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
+    /// <summary>The stream of each subject that was looked up, the subject there, and its last message. They hold for as long as nothing is sent.</summary>
+    private readonly Dictionary<string, (string? Stream, string Subject, StoredId? Last)> _subjects = new(StringComparer.Ordinal);
 
     private readonly HubMessages _messages = new(api);
     private int _lookupCount = 1;
@@ -55,7 +55,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
             await PrepareAsync([message], end);
         }
 
-        if (_subjects[message.Subject] is not ({ } stream, { } last))
+        if (_subjects[message.Subject] is not ({ } stream, var subject, { } last))
         {
             return false;
         }
@@ -68,14 +68,14 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
             return false;
         }
 
-        if (low > 1 && last.Id != wanted && await _messages.ReadAsync(stream, message.Subject, low, end) is { } next && next.Id == wanted)
+        if (low > 1 && last.Id != wanted && await _messages.ReadAsync(stream, subject, low, end) is { } next && next.Id == wanted)
         {
             _found[stream] = next.Sequence;
             return true;
         }
 
         StoredId? probe = last;
-        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await _messages.ReadAsync(stream, message.Subject, from, end))
+        for (var from = last.Sequence; probe is var (sequence, id) && sequence >= from; probe = await _messages.ReadAsync(stream, subject, from, end))
         {
             if (id == wanted)
             {
@@ -95,6 +95,16 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
         return false;
     }
 
-    private async Task<(string? Stream, StoredId? Last)> LookUpAsync(string subject, CancellationToken end) =>
-        await _messages.ListStreamsAsync(subject, end) is [var stream, ..] ? (stream, await _messages.ReadAsync(stream, subject, from: null, end)) : default;
+    private async Task<(string? Stream, string Subject, StoredId? Last)> LookUpAsync(string subject, CancellationToken end)
+    {
+        if (await _messages.ListStreamsAsync(subject, end) is not [var stream, ..])
+        {
+            return (null, subject, null);
+        }
+
+        var last = await _messages.ReadAsync(stream, subject, from: null, end);
+        return last is null && await _messages.FindStoredSubjectAsync(stream, subject, end) is var stored && stored != subject
+            ? (stream, stored, await _messages.ReadAsync(stream, stored, from: null, end))
+            : (stream, subject, last);
+    }
 }

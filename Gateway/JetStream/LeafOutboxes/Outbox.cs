@@ -1,5 +1,4 @@
 using Bayou.Gateway.JetStream.Api;
-using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
@@ -18,6 +17,9 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 
     public string Name => stream.Name;
 
+    /// <summary>Why the stream has kept its former settings; null if it has the present ones.</summary>
+    public string? Refusal { get; private init; }
+
     /// <summary>Tells this stream from earlier ones of its name, and from those of other sites.</summary>
     public long Created => stream.Created;
 
@@ -28,12 +30,12 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 
     /// <summary>Creates the stream, or gives it the subjects and limits of the settings. Its other properties are the operator's.</summary>
     /// <exception cref="IOException">The account cannot have such a stream.</exception>
-    public static async Task<Outbox> OpenAsync(JetStreamApi api, ForwardOptions options, int maxPayloadBytes, OutboxServices services)
+    public static async Task<Outbox> OpenAsync(JetStreamApi api, string name, ForwardOptions options, int maxPayloadBytes, OutboxServices services)
     {
-        var known = await api.Streams.FindAsync(options.Stream) is { } found ? SettingsCodec.ConfigOf(found) : null;
+        var known = await api.Streams.FindAsync(name) is { } found ? SettingsCodec.ConfigOf(found) : null;
         var begun = known ?? new StreamConfig
         {
-            Name = options.Stream,
+            Name = name,
             Description = "Messages that wait for the hub",
             Discard = DiscardPolicy.New,
             Replicas = OwnStreams.ReplicasFor(options.Replicas, api.Streams.Account.ServerCount),
@@ -44,14 +46,27 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
             MaxMessageBytes = Math.Max(maxPayloadBytes - ForwardOptions.AddedBytes, 1),
             Replicas = options.Replicas > 0 ? options.Replicas : begun.Replicas,
         };
-        if (wanted != known || !known.Subjects.SequenceEqual(options.Subjects, StringComparer.Ordinal))
+        var owner = name == options.Stream ? null : options.Stream;
+        if (OutboxOwners.NoteIn(wanted) != owner)
         {
-            var request = $"STREAM.{(known is null ? "CREATE" : "UPDATE")}.{options.Stream}";
-            var answer = await api.RequestAsync(request, ApiJson.Write(wanted with { Subjects = [.. options.Subjects] }));
-            RemoteApi.Require(ApiJson.TryRead<RemoteStream>(answer, out var read) ? read : throw new IOException("its creation got no answer"));
+            var others = (wanted.Metadata?.AsEnumerable() ?? []).Where(static pair => pair.Key != OutboxOwners.OwnerKey);
+            var metadata = owner is null ? others : others.Append(new(OutboxOwners.OwnerKey, owner));
+            wanted = wanted with { Metadata = metadata.ToDictionary(StringComparer.Ordinal) };
         }
 
-        return new Outbox(api, await api.Streams.FindAsync(options.Stream) ?? throw Gone(), services);
+        string? refusal = null;
+        if (wanted != known || !known.Subjects.SequenceEqual(options.Subjects, StringComparer.Ordinal))
+        {
+            var request = $"STREAM.{(known is null ? "CREATE" : "UPDATE")}.{name}";
+            var answer = await api.RequestAsync(request, ApiJson.Write(wanted with { Subjects = [.. options.Subjects] }));
+            refusal = !ApiJson.TryRead<RemoteStream>(answer, out var read) ? "its request got no answer"
+                : read.Error is { } error ? $"{error.Description} ({error.ErrorCode})"
+                : null;
+        }
+
+        return known is null && refusal is not null
+            ? throw new IOException(refusal)
+            : new Outbox(api, await api.Streams.FindAsync(name) ?? throw Gone(), services) { Refusal = refusal };
     }
 
     /// <summary>Reads the messages behind a sequence, and says how far it has looked. Empty after some seconds without one.</summary>
@@ -63,6 +78,11 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
             ? throw Gone()
             : (Array.ConvertAll(excerpt.Messages, services.Stored.Open), excerpt.Last);
     }
+
+    /// <summary>The sequence of the last message that the stream has stored.</summary>
+    /// <exception cref="IOException">The stream has been deleted.</exception>
+    public async Task<ulong> FindLastAsync(CancellationToken end) =>
+        (await CallAsync(() => Grain.InspectAsync(new StreamQuestion()), end) ?? throw Gone()).LastSequence;
 
     /// <summary>Removes the messages up to a sequence.</summary>
     /// <exception cref="IOException">The stream has been deleted.</exception>

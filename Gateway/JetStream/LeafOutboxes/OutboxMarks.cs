@@ -4,7 +4,7 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>The forwarder's notes in the log of an outbox. They are kept among the positions of sources, which older versions preserve.</summary>
 /// <param name="AsideTo">The messages up to this sequence that are still in the outbox are set aside.</param>
-/// <param name="Offered">The one of them that is being sent again; 0 for none.</param>
+/// <param name="Offered">The message that is being sent out of turn, which is one of them or a probe; 0 for none.</param>
 internal readonly record struct OutboxMarks(ulong AsideTo, ulong Offered)
 {
     private const string AsideKey = "\naside to";

@@ -25,8 +25,11 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     /// <summary>Whether the outbox may have messages that are set aside.</summary>
     public bool HasAside { get; private set; }
 
-    /// <summary>Whether <see cref="ReadAsync"/> gives a message that was set aside. Nothing else is sent until the hub has stored or refused it.</summary>
+    /// <summary>Whether <see cref="ReadAsync"/> gives a message out of turn. Nothing else is sent until the hub has stored or refused it.</summary>
     public bool IsOffering => _marks.Offered > 0;
+
+    /// <summary>Whether that message is not one that was set aside, but one that overtakes those that wait.</summary>
+    public bool IsProbing => _marks.Offered > _marks.AsideTo;
 
     /// <summary>Reads the marks, which another server may have changed.</summary>
     public async Task BeginAsync(CancellationToken end)
@@ -49,10 +52,35 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
         return HasAside;
     }
 
+    /// <summary>Begins to offer the first message behind a sequence that is worth it, if there is one. Returns how far it has looked.</summary>
+    public async Task<ulong> ProbeAsync(ulong after, Predicate<StoredMessage> mayPass, CancellationToken end)
+    {
+        for (var last = await outbox.FindLastAsync(end); after < last;)
+        {
+            var (messages, readTo) = await outbox.ReadAsync(after, end);
+            if (Array.Find(messages, mayPass) is { } probe)
+            {
+                await MarkAsync(_marks with { Offered = probe.Sequence }, end);
+                return probe.Sequence;
+            }
+
+            after = readTo > after ? readTo : last;
+        }
+
+        return after;
+    }
+
+    /// <summary>Removes the probe if the hub has stored it. Otherwise it waits for its turn again.</summary>
+    public async Task EndProbeAsync(bool isStored, CancellationToken end)
+    {
+        await outbox.RemoveAsync(isStored ? [_marks.Offered] : [], end);
+        await MarkAsync(_marks with { Offered = 0 }, end);
+    }
+
     /// <summary>Reads the next messages; empty after some seconds without one.</summary>
     public async Task<StoredMessage[]> ReadAsync(CancellationToken end)
     {
-        if (IsOffering && await FindAsideAsync(_marks.Offered - 1, end) is { } offered && offered.Sequence == _marks.Offered)
+        if (IsOffering && await outbox.ReadAsync(_marks.Offered - 1, end) is ([var offered, ..], _) && offered.Sequence == _marks.Offered)
         {
             return [offered];
         }

@@ -1,7 +1,10 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Limits;
@@ -13,7 +16,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>Keeps an outbox for each remote with <c>forward</c>. Forwards it while this server is connected to the hub and is the chosen forwarder.</summary>
-/// <param name="streamsKnown">Completes when streams can be made.</param>
+/// <param name="catalog">The streams.</param>
 /// <param name="find">Finds the JetStream of an account.</param>
 /// <param name="hubs">The connections.</param>
 /// <param name="settings">The remotes.</param>
@@ -22,16 +25,13 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="application">Signals a stop early enough to end all calls, for which the silo would wait.</param>
 /// <param name="logger">The log.</param>
 internal sealed partial class Outboxes(
-    Task streamsKnown, Func<string, JetStreamApi> find, HubConnections hubs, CurrentSettings settings, OutboxServices services, StandingJobs standing,
+    StreamCatalog catalog, Func<string, JetStreamApi> find, HubConnections hubs, CurrentSettings settings, OutboxServices services, StandingJobs standing,
     IHostApplicationLifetime application, ILogger<Outboxes> logger) : BackgroundService
 {
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>
-    /// Completes with a remote's first try to open its outbox. Also serves as the version of its job: connections know their remote by reference, so equal
-    /// settings are not enough.
-    /// </summary>
-    private readonly ConditionalWeakTable<LeafRemote, TaskCompletionSource> _firstTries = [];
+    /// <summary>Each also serves as the version of its remote's jobs: connections know their remote by reference, so equal settings are not enough.</summary>
+    private readonly ConditionalWeakTable<LeafRemote, Opening> _openings = [];
 
     /// <summary>Completes when the outboxes of the start exist, or have been refused. Messages that are published earlier may be lost.</summary>
     public Task Opened => _opened.Task;
@@ -41,21 +41,33 @@ internal sealed partial class Outboxes(
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
-        await streamsKnown.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await catalog.Known.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var supervisor = new JobSupervisor(standing, services.Time, Chance.Random);
         await supervisor.RunAsync(() => ListJobs(supervisor), () => hubs.Changed, end.Token);
     }
 
-    private List<OutboxJob> ListJobs(JobSupervisor supervisor)
+    private List<Job> ListJobs(JobSupervisor supervisor)
     {
-        List<OutboxJob> jobs = [.. Remotes.Select(remote => new OutboxJob(this, remote, _firstTries.GetOrCreateValue(remote), supervisor, hubs, logger))];
+        List<OutboxJob> jobs = [.. Remotes.Select(remote => new OutboxJob(this, remote, OpeningOf(remote), supervisor, hubs, logger))];
         if (jobs.TrueForAll(static job => job.HasTried))
         {
             _opened.TrySetResult();
         }
 
-        return jobs;
+        return [.. jobs, .. Remotes.Where(remote => OpeningOf(remote).IsRefused).Select(remote => new SettingsJob(this, remote, OpeningOf(remote), logger))];
     }
+
+    private Opening OpeningOf(LeafRemote remote) => _openings.GetValue(remote, static _ => new Opening());
+
+    private OutboxOwners OwnersIn(string account) => new(settings.Options.Leaves.Remotes, account);
+
+    private List<StreamConfig> ListOutboxes(string account) =>
+    [
+        .. from stream in catalog.All
+           let key = ChannelKey.Parse(stream.Name)
+           where key.Account == account && ForwardOptions.IsOutbox(key.Name)
+           select SettingsCodec.ConfigOf(AccountStreams.Shown(stream)),
+    ];
 
     /// <summary>Whether an outbox can still be used: its stream has not been deleted, and no reload has replaced its account.</summary>
     private bool IsUsable(Outbox outbox, LeafRemote remote) => outbox.Exists && outbox.Api == find(remote.Account);
@@ -63,8 +75,14 @@ internal sealed partial class Outboxes(
     private async Task<Outbox> OpenAsync(LeafRemote remote, CancellationToken end)
     {
         var options = remote.Forward!;
-        var outbox = await Outbox.OpenAsync(find(remote.Account), options, settings.Options.MaxPayloadBytes, services).WaitAsync(end);
-        LogOpened(logger, options.Subjects, remote.Account, options.Stream, remote);
+        var name = OwnersIn(remote.Account).Choose(options, ListOutboxes(remote.Account));
+        var outbox = await Outbox.OpenAsync(find(remote.Account), name, options, settings.Options.MaxPayloadBytes, services).WaitAsync(end);
+        OpeningOf(remote).IsRefused = outbox.Refusal is not null;
+        if (outbox.Refusal is null)
+        {
+            LogOpened(logger, options.Subjects, remote.Account, name, remote);
+        }
+
         return outbox;
     }
 
@@ -83,11 +101,11 @@ internal sealed partial class Outboxes(
         }
     }
 
-    private void WarnIfLeft(LeafRemote remote)
+    private void WarnIfLeft(string account, string? stream)
     {
-        if (!Remotes.Any(now => HubConnections.JobOf(now) == HubConnections.JobOf(remote)))
+        if (ListOutboxes(account).Find(outbox => outbox.Name == stream) is { } left && !OwnersIn(account).MayOwn(left))
         {
-            LogLeft(logger, remote.Forward!.Stream, remote.Account);
+            LogLeft(logger, left.Name, account);
         }
     }
 
@@ -97,21 +115,60 @@ internal sealed partial class Outboxes(
     [LoggerMessage(3261, LogLevel.Warning, "Forwarding to {Remote} stands, retrying: {Problem}")]
     private static partial void LogProblem(ILogger logger, LeafRemote remote, string problem);
 
-    [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} in account {Account} is no longer forwarded, but stores its subjects until it is deleted")]
+    [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} in account {Account} is no longer forwarded, and keeps its messages until forward is back")]
     private static partial void LogLeft(ILogger logger, string stream, string account);
 
     [LoggerMessage(3268, LogLevel.Warning, "Forwarding to {Remote} has set aside message {Sequence} of {Stream}: {Reason}")]
     private static partial void LogSetAside(ILogger logger, LeafRemote remote, ulong sequence, string stream, string reason);
 
+    [LoggerMessage(3269, LogLevel.Warning,
+        "The hub {Remote} has no JetStream domain, so a stream of another leaf may be taken for the hub's. Name the hub's stream in forward")]
+    private static partial void LogUnnamed(ILogger logger, LeafRemote remote);
+
+    /// <summary>How far the outbox of one remote has been opened.</summary>
+    private sealed class Opening
+    {
+        private volatile bool _isRefused;
+
+        public TaskCompletionSource FirstTry { get; } = new();
+
+        /// <summary>Whether the stream has refused the remote's settings.</summary>
+        public bool IsRefused
+        {
+            get => _isRefused;
+            set => _isRefused = value;
+        }
+    }
+
+    /// <summary>Repeats an update that an outbox has refused. Its messages are forwarded meanwhile.</summary>
+    private sealed class SettingsJob(Outboxes owner, LeafRemote remote, Opening opening, ILogger logger)
+        : Job(HubConnections.SettingsJobOf(remote), opening, remote.ToString())
+    {
+        public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+        {
+            if (opening.IsRefused && await owner.OpenAsync(remote, end) is { Refusal: { } refusal } outbox)
+            {
+                throw new IOException($"the stream {outbox.Name} keeps its former settings: {refusal}");
+            }
+
+            // The job ends by leaving the list, so that it can begin again.
+            return false;
+        }
+
+        public override JobFailure Judge(Exception exception) => exception.IsFailedCall() ? JobFailure.Passing : base.Judge(exception);
+
+        public override void LogStanding(string reason) => LogProblem(logger, remote, reason);
+    }
+
     /// <summary>Opens the outbox of one remote, also after it was deleted, and forwards it over one connection after the other.</summary>
-    private sealed class OutboxJob(
-        Outboxes owner, LeafRemote remote, TaskCompletionSource firstTry, JobSupervisor supervisor, HubConnections hubs, ILogger logger)
-        : Job(HubConnections.JobOf(remote), firstTry.Task, remote.ToString())
+    private sealed class OutboxJob(Outboxes owner, LeafRemote remote, Opening opening, JobSupervisor supervisor, HubConnections hubs, ILogger logger)
+        : Job(HubConnections.JobOf(remote), opening, remote.ToString())
     {
         private (Outbox Outbox, Forwarder Forwarder)? _open;
         private Task _hubsChanged = Task.CompletedTask;
+        private bool _hasWarned;
 
-        public bool HasTried => firstTry.Task.IsCompleted;
+        public bool HasTried => opening.FirstTry.Task.IsCompleted;
 
         public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
         {
@@ -141,7 +198,7 @@ internal sealed partial class Outboxes(
 
         public override Task CloseAsync()
         {
-            owner.WarnIfLeft(remote);
+            owner.WarnIfLeft(remote.Account, _open?.Outbox.Name);
             return Task.CompletedTask;
         }
 
@@ -162,7 +219,7 @@ internal sealed partial class Outboxes(
             }
             finally
             {
-                if (firstTry.TrySetResult())
+                if (opening.FirstTry.TrySetResult())
                 {
                     supervisor.Wake();
                 }
@@ -172,6 +229,12 @@ internal sealed partial class Outboxes(
         /// <summary>Forwards until the connection has ended, or another server has become the forwarder.</summary>
         private async Task ForwardAsync(Forwarder forwarder, HubConnection hub, CancellationToken end)
         {
+            if (!_hasWarned && !HubReceiver.Of(remote.Forward!, hub).IsNamed)
+            {
+                _hasWarned = true;
+                LogUnnamed(logger, remote);
+            }
+
             using var turn = CancellationTokenSource.CreateLinkedTokenSource(end);
             var forwarding = forwarder.RunAsync(hub, turn.Token);
             for (var changed = hubs.Changed; hub.IsOurs && !forwarding.IsCompleted; changed = hubs.Changed)

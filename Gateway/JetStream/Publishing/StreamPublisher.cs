@@ -36,6 +36,9 @@ internal sealed partial class StreamPublisher(
     /// <summary>Whether the stream's account has a limit for what it stores.</summary>
     public Func<bool> HasQuota { get; init; } = static () => false;
 
+    /// <summary>Null unless the stream is an outbox.</summary>
+    public OutboxRetirement? Retirement { get; init; }
+
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
@@ -43,6 +46,11 @@ internal sealed partial class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
+        if (Retirement?.IsRetired(_rules.Config) is true)
+        {
+            return;
+        }
+
         if (StreamingConnection.IsReplyForOthers(message))
         {
             TakeOrHold(message with { ReplyTo = default });

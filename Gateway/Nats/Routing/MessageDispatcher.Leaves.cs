@@ -24,9 +24,16 @@ internal sealed partial class MessageDispatcher
             }
         }
 
-        var message = unmeasured.WithSizes(DigitsOf(unmeasured.Headers.Length), DigitsOf(unmeasured.Headers.Length + unmeasured.Payload.Length));
-        var isQueued = isWanted && TryAppend(hub, origin: default, message, _targets.Count > 0 ? _targets.QueueGroups(0) : default, plainSizeDigits: default);
+        // The whole size is also the plain one, since that is used only for a message without headers.
+        var size = DigitsOf(unmeasured.Headers.Length + unmeasured.Payload.Length);
+        var message = unmeasured.WithSizes(DigitsOf(unmeasured.Headers.Length), size);
+        var isQueued = isWanted && TryAppend(hub, origin: default, message, _targets.Count > 0 ? _targets.QueueGroups(0) : default, size);
         _targets.Clear();
+        if (isQueued)
+        {
+            hub.NoteSize(message);
+        }
+
         return isQueued;
     }
 

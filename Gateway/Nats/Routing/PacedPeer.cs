@@ -13,6 +13,7 @@ public abstract class PacedPeer : Peer
 
     private long _droppedCount;
     private long _reportedDrops;
+    private int _largestBytes;
 
     private protected PacedPeer(
         ConnectionKind kind, ConnectionId id, PacedTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
@@ -25,6 +26,9 @@ public abstract class PacedPeer : Peer
 
     /// <summary>The largest message that the other server takes. It would close the connection for a larger one.</summary>
     internal int MaxPayloadBytes { get; set; } = int.MaxValue;
+
+    /// <summary>The size of the largest message that was queued.</summary>
+    internal int LargestBytes => Volatile.Read(ref _largestBytes);
 
     /// <summary>Messages that were not sent, because the connection was full or they were too large.</summary>
     internal long DroppedCount => Interlocked.Read(ref _droppedCount);
@@ -50,11 +54,21 @@ public abstract class PacedPeer : Peer
     {
         if (PendingBytes <= MaxPendingBytes && message.Headers.Length + message.Payload.Length <= MaxPayloadBytes)
         {
+            NoteSize(message);
             return true;
         }
 
         Interlocked.Increment(ref _droppedCount);
         return false;
+    }
+
+    /// <summary>Counts a message that is queued for <see cref="LargestBytes"/>.</summary>
+    internal void NoteSize(in PublishedMessage message)
+    {
+        for (int bytes = message.Headers.Length + message.Payload.Length, known = _largestBytes; bytes > known; known = _largestBytes)
+        {
+            Interlocked.CompareExchange(ref _largestBytes, bytes, known);
+        }
     }
 
     /// <summary>Returns the number of messages that were dropped since the last call. One caller at a time.</summary>

@@ -259,6 +259,189 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, till, 3 * Count);
     }
 
+    [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "extended")]
+    public async Task A_message_above_the_limit_of_the_hubs_account_is_set_aside(string kind)
+    {
+        var hub = await StartHubAsync(kind, AccountOf(limits: "max_payload: 10000"));
+        var centre = await _servers.ConnectAsync(hub, "centre");
+        await centre.CreateAsync("SALES");
+        var shop = await StartShopAsync(LoginAt(_port));
+        var till = await _servers.ConnectAsync(shop);
+
+        await SellAsync(till, 1, 1);
+        await SellAsync(till, 2, 1, padding: 20_000);
+        await SellAsync(till, 3, 5);
+
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count >= 6);
+        Assert.SkipWhen(kind == NatsServer && (await centre.ReadAsync("SALES"))[1].Payload[0] == '2', "This nats-server has no such limit for leaves.");
+        await shop.WaitForPageAsync("/leafz", static page => page.ToString().Contains("message 2 of $FORWARD is set aside", StringComparison.Ordinal));
+        Assert.True(kind == NatsServer || !shop.Log.Contains("Maximum Payload Violation", StringComparison.Ordinal));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_raised_limit_of_the_hubs_account_reaches_the_leaf()
+    {
+        var hub = await StartHubAsync(BayouServer, AccountOf(limits: "max_payload: 10000") + "\nping_interval: 1s");
+        var centre = await _servers.ConnectAsync(hub, "centre");
+        await centre.CreateAsync("SALES");
+        var shop = await StartShopAsync(LoginAt(_port), "forward { subjects: \"SALES.>\", max_in_flight: 1 }");
+        var till = await _servers.ConnectAsync(shop);
+        await SellAsync(till, 1, 1, padding: 20_000);
+        await shop.WaitForPageAsync("/leafz", static page => page.ToString().Contains("it is larger than", StringComparison.Ordinal));
+
+        await ReloadAsync(hub, "max_payload: 10000", "max_payload: 30000");
+
+        await ExpectAsync(centre, till, 1);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task The_search_waits_for_an_answer_that_takes_longer_than_a_request_may()
+    {
+        using var wire = new Wire(_port) { BytesPerSecond = 0 };
+        const string Permitted = "\"SALES.>\", \"$JS.centre.API.STREAM.NAMES\", \"$JS.centre.API.STREAM.MSG.GET.*\"";
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(publish: Permitted)), "centre");
+        await centre.CreateAsync("SALES");
+        await centre.PublishAsync("SALES.till1", "x" + _random.GetHexString(500_000));
+        var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(wire.Port), $"{Forward}, compression: off"));
+        await SellAsync(till, 1, 1);
+
+        wire.BytesPerSecond = 100_000;
+
+        await ExpectAsync(centre, till, 1);
+        Assert.InRange(wire.CarriedBytes, 0, 1_000_000);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_subscriber_at_the_leaf_does_not_pose_as_a_hub_that_may_be_asked()
+    {
+        using var wire = new Wire(_port) { BytesPerSecond = 0 };
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(publish: "\"SALES.>\"")), "centre");
+        await centre.CreateAsync("SALES");
+        var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(wire.Port)));
+        till.Connection.Subscribe(">");
+        await SellAsync(till, 1, 5);
+
+        wire.BytesPerSecond = int.MaxValue;
+
+        await ExpectAsync(centre, till, 5);
+    }
+
+    [Theory, Trait("Stage", "extended")]
+    [InlineData("subjects: [\"SALES.>\", \"LOGS.>\"]", "keeps its former settings: subjects overlap")]
+    [InlineData("subjects: \"SALES.>\", name: centre", null)]
+    public async Task Messages_that_wait_are_sent_after_an_edit_of_forward(string keys, string? problem)
+    {
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await till.CreateAsync("LOGS");
+        await SellAsync(till, 1, 5);
+
+        await ReloadAsync(shop, Forward, $"forward {{ {keys} }}");
+        await SellAsync(till, 6, 5);
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+
+        await ExpectAsync(centre, till, 10);
+        if (problem is not null)
+        {
+            await shop.WaitForPageAsync("/leafz", page => page.ToString().Contains(problem, StringComparison.Ordinal));
+            await Task.WhenAll(shop.WaitForNewLogAsync("forwarded to"), till.Connection.AskJetStreamAsync("STREAM.DELETE.LOGS"));
+        }
+
+        await shop.WaitForPageAsync("/healthz?details=true", static page => !page.TryGetProperty("standing_jobs", out _));
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task An_outbox_stores_nothing_while_its_remote_lacks_forward()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await SellAsync(till, 1, 1);
+        await ExpectAsync(centre, till, 1);
+        await Task.WhenAll(shop.WaitForNewLogAsync("Leafnode connection created"), ReloadAsync(shop, Forward, "no_randomize: true"));
+        await SettleAsync(till, centre);
+        await SettleAsync(centre, till);
+
+        await till.PublishAsync("SALES.a", "2");
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count == 2);
+        await centre.PublishAsync("SALES.a", "3");
+        await SettleAsync(centre, till);
+        await ReloadAsync(shop, "no_randomize: true", Forward);
+        await SellAsync(till, 4, 1);
+
+        await ExpectAsync(centre, till, 4);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task The_ack_of_another_leaf_does_not_outweigh_the_refusal_of_a_hub_without_a_domain()
+    {
+        var centre = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}"));
+        await centre.CreateAsync("SALES", "\"max_msgs\":5,\"discard\":\"new\",");
+        var depot = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, $"leafnodes {{ remotes: [ {{ url: {UrlOf(_port)} }} ] }}"));
+        await depot.Connection.AskJetStreamAsync("STREAM.CREATE.LAST", """{"name":"LAST","subjects":["SALES.>"],"max_msgs_per_subject":1}""");
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await SettleAsync(till, depot);
+
+        await SellAsync(till, 1, 6);
+        await UntilAsync(
+            async () => await CountAsync(till, Outbox) == 0 || (await shop.GetPageAsync("/leafz")).ToString().Contains("maximum", StringComparison.Ordinal),
+            static isOver => isOver);
+        await centre.Connection.AskJetStreamAsync("STREAM.UPDATE.SALES", """{"name":"SALES","subjects":["SALES.>"]}""");
+
+        await ExpectAsync(centre, till, 6);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task Messages_that_a_stream_goes_on_refusing_are_set_aside_once_a_later_one_is_stored()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES", "\"max_bytes\":10000,\"discard\":\"new\",");
+        var till = await _servers.ConnectAsync(await StartShopAsync(UrlOf(_port)));
+
+        await SellAsync(till, 1, 4, padding: 20_000);
+        await SellAsync(till, 5, 5);
+
+        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 4);
+        Assert.Equal("56789", string.Concat((await centre.ReadAsync("SALES")).Select(static message => message.Payload[0]).Order()));
+    }
+
+    [Theory, Trait("Stage", "extended")]
+    [InlineData("", "\"SALES.>\", max_in_flight: 1")]
+    [InlineData("\"subject_transform\":{\"src\":\"SALES.>\",\"dest\":\"ALL.>\"},", "\"SALES.>\"")]
+    public async Task The_search_finds_messages_whatever_max_in_flight_and_their_stored_subjects_are(string settings, string edited)
+    {
+        using var wire = new Wire(_port);
+        var centre = await _servers.ConnectAsync(await StartHubAsync(BayouServer));
+        await centre.CreateAsync("SALES", settings + "\"duplicate_window\":100000000,");
+        var shop = await StartShopAsync(wire.Url);
+        var till = await _servers.ConnectAsync(shop);
+        await SellAsync(till, 1, 100);
+        await ExpectAsync(centre, till, 100);
+
+        wire.LosesAnswers = true;
+        await SellAsync(till, 101, 100);
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count > 100);
+        await shop.KillAsync();
+        wire.Cut();
+        wire.LosesAnswers = false;
+        var file = shop.Launch.ConfigurationFile!;
+        var text = await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(file, text.Replace("\"SALES.>\"", edited, StringComparison.Ordinal), TestContext.Current.CancellationToken);
+
+        await ExpectAsync(centre, await _servers.ConnectAsync(await _servers.RestartAsync(shop)), 200);
+    }
+
+    /// <summary>An account at the hub, with a user for the test and one for the shop.</summary>
+    private static string AccountOf(string limits = "max_connections: 10", string publish = "\">\"") => $$"""
+        accounts { A { jetstream: enabled, limits { {{limits}} }, users: [
+          { user: centre, password: centre }, { user: shop, password: shop, permissions { publish: [{{publish}}] } } ] } }
+        """;
+
+    private static string LoginAt(int port) => $"\"nats-leaf://shop:shop@127.0.0.1:{port}\"";
+
     /// <summary>Waits until the outbox is empty, and expects the numbers up to <paramref name="count"/> at the hub, in order and among other texts.</summary>
     private static async Task ExpectAsync(StreamClient centre, StreamClient till, int count)
     {
@@ -285,7 +468,8 @@ public sealed class ForwardingTests : IAsyncDisposable
         till.Connection.Unsubscribe(answers);
     }
 
-    private Task<ServerProcess> StartHubAsync(string kind) => _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}", "domain: centre");
+    private Task<ServerProcess> StartHubAsync(string kind, string more = "") =>
+        _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}\n{more}", "domain: centre");
 
     private Task<ServerProcess> StartShopAsync(string url, string keys = Forward, string cluster = "") => _servers.StartAsync(
         BayouServer, $"{cluster}\nleafnodes {{ remotes: [ {{ url: {url}, ignore_discovered_servers: true, {keys} }} ] }}", "domain: shop");

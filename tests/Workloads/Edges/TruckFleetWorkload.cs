@@ -7,17 +7,18 @@ namespace Bayou.Workloads.Edges;
 
 /// <summary>
 /// Alike trucks that make some trips and are switched off in between. They lose their connection and get other settings, and the hub is full at times.
-/// Until the end it refuses their photos, and has only a subscriber for their logs. Only the hub has an operator: each outbox must empty by itself, and the
-/// hub must have each message once.
+/// Until the end it refuses their photos, and has for their logs only a subscriber, or a stream without room. Only the hub has an operator: each outbox must
+/// empty by itself, and the hub must have each message once.
 /// </summary>
 public sealed class TruckFleetWorkload(World world) : Workload(world)
 {
     private const string Stream = "FLEET";
+    private const string FullStream = "LOGS";
     private const string Outbox = "$FORWARD";
     private const string Logs = "fleet.*.log";
     private const int LargestAtFirst = 1000;
 
-    /// <summary>A truck waits so long for a stream to take a subject.</summary>
+    /// <summary>A truck waits so long for a stream to take a subject or a message.</summary>
     private const int SecondsUntilAside = 60;
 
     /// <summary>Longer than the duplicate window, so that an outage can outlast it.</summary>
@@ -48,11 +49,18 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
         }
     }
 
-    public override Task SetUpAsync()
+    public override async Task SetUpAsync()
     {
         _hub = new RelayedStream(this, World.Main, Account, Stream, Ledger.Open("fleet", Stream, Account, Promise.Once));
         _hub.Owner.Nats.Subscribe(Logs, _ => Ledger.Count("fleet: logs that a subscriber has heard"));
-        return _hub.Owner.CreateStreamAsync(_config);
+        await _hub.Owner.CreateStreamAsync(_config);
+        await _hub.Owner.CreateStreamAsync(new JsonObject
+        {
+            ["name"] = FullStream,
+            ["subjects"] = World.Leaves.Where(static (_, place) => place % 2 == 0).Select(LogOf).ToJson(),
+            ["discard"] = "new",
+            ["max_bytes"] = 1,
+        });
     }
 
     public override Task RunAsync() => Task.WhenAll([MakeRoomAsync(), .. World.Leaves.Select(LiveAsync)]);
@@ -67,6 +75,7 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
             Ledger.Report("fleet: messages wait behind one that the hub refuses", $"{_hub.Destination.Missing.Count(one => !_hub.Has(one))} are missing");
         }
 
+        await _hub.Owner.RequireAsync($"STREAM.DELETE.{FullStream}");
         (_config["max_msg_size"], _config["subjects"]) = (-1, new JsonArray("fleet.>"));
         await _hub.Owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         await Task.WhenAll(World.Leaves.Select(AwaitEmptyAsync));
@@ -161,12 +170,18 @@ public sealed class TruckFleetWorkload(World world) : Workload(world)
         var (machine, hub) = (truck.Servers[0].Machine, World.Main.Servers[0].Machine);
         while (await World.WaitAsync(Random.Seconds(5, 100), end))
         {
-            var (outage, withDebug) = (Random.Seconds(2, 200), Random.Chance(0.5));
-            if (Step($"cuts {truck} off for {outage.TotalSeconds:F0} s, and has it forward {SubjectsOf(truck, withDebug).ToJsonString()}"))
+            var outage = Random.Seconds(2, 200);
+            var forward = new JsonObject
+            {
+                ["subjects"] = SubjectsOf(truck, withDebug: Random.Chance(0.5)),
+                ["name"] = Random.Pick("", "", "centre", "office"),
+                ["max_in_flight"] = Random.Pick(2, 256, 256),
+            };
+            if (Step($"cuts {truck} off for {outage.TotalSeconds:F0} s, and gives it the forward {forward.ToJsonString()}"))
             {
                 World.Stage.SetCut(machine, hub, isCut: true);
                 await World.WaitAsync(outage / 2, end);
-                truck.RemoteOf(Account)["forward"]!["subjects"] = SubjectsOf(truck, withDebug);
+                truck.RemoteOf(Account)["forward"] = forward;
                 truck.Reload();
                 await World.WaitAsync(outage / 2, end);
                 World.Stage.SetCut(machine, hub, isCut: false);

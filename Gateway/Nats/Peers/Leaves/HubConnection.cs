@@ -34,9 +34,12 @@ public sealed class HubConnections
     /// <summary>Names the job that forwards the outbox of a remote that has <c>forward</c>.</summary>
     public static JobKey JobOf(LeafRemote remote) => new(JobKind.Outbox, new ChannelKey(remote.Account, remote.Forward!.Stream).ToString());
 
+    /// <summary>Names the job that gives such an outbox the settings that it has refused.</summary>
+    public static JobKey SettingsJobOf(LeafRemote remote) => JobOf(remote) with { Place = 1 };
+
     /// <summary>Why the outbox of a connection's remote is not forwarded; null if it is, or if there is none.</summary>
     internal static string? FindProblem(LeafConnection leaf, StandingJobs jobs) =>
-        leaf.Remote is { Forward: not null } remote ? jobs.FindReason(JobOf(remote)) : null;
+        leaf.Remote is { Forward: not null } remote ? jobs.FindReason(JobOf(remote)) ?? jobs.FindReason(SettingsJobOf(remote)) : null;
 
     /// <summary>Finds the connection of a remote; null if there is none, or if it is the turn of another server of the cluster.</summary>
     public HubConnection? Find(LeafRemote remote) =>

@@ -57,7 +57,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         {
             using var session = new LeafSession(login.Id, handshake, terms, services, remote: null, login);
             handshake.Compressor?.MaxBlockBytes = S2Transport.LargestBlockBytes;
-            session.Leaf.Send(Welcome(login).ToLine());
+            session.Leaf.Send(Welcome(session.Leaf, login).ToLine());
             await session.RunAsync(stopping);
         }
     }
@@ -149,11 +149,10 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
     };
 
     /// <summary>The answer to a login that is accepted. The other server filters by these permissions, and this one checks that it does.</summary>
-    private LeafInfo Welcome(LeafLogin login) => services.Description.Describe() with
+    private LeafInfo Welcome(LeafConnection leaf, LeafLogin login) => services.Description.Describe(leaf) with
     {
         ClientId = login.Id.Value,
         ConnectInfo = true,
-        RemoteAccount = login.Account.Name,
         AccIsSys = login.Account == Peers.Accounts.System,
         Import = LeafSubjects.Of(login.Permissions.Subscribe),
         Export = LeafSubjects.Of(login.Permissions.Publish),

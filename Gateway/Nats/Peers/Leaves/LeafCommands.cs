@@ -28,7 +28,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
     {
         try
         {
-            session.OnInfo?.Invoke(LeafInfo.Read(json));
+            session.TakeInfo(LeafInfo.Read(json));
             return ProtocolError.None;
         }
         catch (IOException)

@@ -61,6 +61,9 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>Sets the user that the other server has logged in as; null for none.</summary>
     public void Name(string? user) => Sender = new SenderHeader("leaf", Account.Name, user);
 
+    /// <summary>Narrows this server's <c>max_payload</c> to the limits of the account and the user.</summary>
+    public int LimitPayload(int serverBytes) => Math.Min(Account.LimitPayload(serverBytes), Login?.Limits?.MaxPayloadBytes ?? int.MaxValue);
+
     public ClientDetails Describe() => new(
         Id.Value, Account.Name, RemoteEndPoint?.Address, Login?.Options ?? new ConnectOptions { IsLeaf = true, Name = Terms.ServerName },
         Statistics.Start.Utc, Statistics.RoundTripTime);

@@ -24,6 +24,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
 
     private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : Chance.Shuffle(remote.Urls);
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+    private readonly HubPayloadLimit _payloadLimit = new(services.Peers.Time);
     private volatile LeafUrl[] _discovered = [];
     private int _next;
 
@@ -102,12 +103,16 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         try
         {
             Peers.Accounts.Arrivals.Note(account);
-            using var session = new LeafSession(Peers.Ledger.NextId(), handshake, terms, services, remote, login: null) { OnInfo = Discover };
-            session.Leaf.MaxPayloadBytes = welcome.MaxPayload > 0 ? welcome.MaxPayload : int.MaxValue;
-            Discover(welcome);
+            using var session = new LeafSession(Peers.Ledger.NextId(), handshake, terms, services, remote, login: null)
+            {
+                OnInfo = Discover,
+                HubLimit = _payloadLimit,
+            };
+            session.TakeInfo(welcome);
             _reported.Clear();
             Problem = null;
             await session.RunAsync(stopping);
+            _payloadLimit.NoteEnded(session.Error, session.Leaf.LargestBytes);
             return session.Error ?? ClosedReasons.Text(session.Leaf.ClosedReason ?? ClosedReason.ClientClosed);
         }
         finally
@@ -181,6 +186,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         IsIsolated = remote.IsIsolated || Peers.Options.Leaves.IsIsolated,
         TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,
         Protocol = greeting.Proto,
+        ServerPayloadBytes = greeting.MaxPayload,
         Sent = LeafSubjects.Join(welcome.Export, LongAckSubjects.AddTo(remote.DeniedExports)),
         Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, LongAckSubjects.AddTo(remote.DeniedImports)) },
         Forwarded = remote.Forward?.Subjects ?? [],

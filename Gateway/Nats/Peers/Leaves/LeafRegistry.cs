@@ -219,8 +219,7 @@ internal sealed partial class LeafRegistry
             if (_open.Where(static leaf => leaf.Remote is null).ToList() is [_, ..] accepted && _description.Urls is var urls && !urls.SequenceEqual(_toldUrls))
             {
                 _toldUrls = urls;
-                var info = _description.Describe();
-                accepted.ForEach(leaf => leaf.Send((info with { RemoteAccount = leaf.Account.Name }).ToLine()));
+                accepted.ForEach(leaf => leaf.Send(_description.Describe(leaf).ToLine()));
             }
         }
     }

@@ -27,10 +27,14 @@ internal sealed partial class LeafSession : IDisposable
     private static readonly TimeSpan LocalRoundTrip = TimeSpan.FromMilliseconds(10);
 
     private readonly LeafRegistry _registry;
+    private readonly LeafDescription _description;
     private readonly bool _choosesCompression;
     private readonly ITimer _timer;
     private TimeSpan _shortestRoundTrip = TimeSpan.MaxValue;
     private bool _hasReportedLimit;
+
+    /// <summary>The limit that a server which has dialed this one was last told.</summary>
+    private int _toldPayloadBytes;
 
     /// <param name="id">The connection's number.</param>
     /// <param name="handshake">The finished handshake, with the connection.</param>
@@ -53,6 +57,7 @@ internal sealed partial class LeafSession : IDisposable
             Compressor = handshake.Compressor,
             OwnCluster = services.Description.Cluster,
         };
+        (_description, _toldPayloadBytes) = (services.Description, MaxPayloadBytes);
         Leaf.Trace = Services.CreateTrace(Leaf);
         Reader = Leaf.Reader = new ConnectionReader(Leaf, transport, CreateParser(), Services);
         _choosesCompression = (remote?.Compression ?? options.Leaves.Compression) == LeafCompression.Auto;
@@ -68,8 +73,11 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>This server's subject among the <see cref="LoopMarks"/>.</summary>
     public byte[] Mark { get; }
 
-    /// <summary>Gets each later INFO of a server that this one has dialed.</summary>
+    /// <summary>Gets each INFO of a server that this one has dialed, from the answer to the login on.</summary>
     public Action<LeafInfo>? OnInfo { get; init; }
+
+    /// <summary>The limit of a server that this one has dialed; null if the other server dialed.</summary>
+    public HubPayloadLimit? HubLimit { get; init; }
 
     /// <summary>The error for which either side has ended the connection; null for none.</summary>
     public string? Error { get; private set; }
@@ -80,11 +88,11 @@ internal sealed partial class LeafSession : IDisposable
         Math.Min(Leaf.Account.Limits.MaxSubscriptions ?? int.MaxValue, login.Limits?.MaxSubscriptions ?? int.MaxValue));
 
     /// <summary>The largest message that the other server may send.</summary>
-    public int MaxPayloadBytes => Math.Max(
-        Math.Min(Leaf.Account.LimitPayload(Services.Options.MaxPayloadBytes), Leaf.Login?.Limits?.MaxPayloadBytes ?? int.MaxValue), LargestAnswerBytes);
+    public int MaxPayloadBytes => Math.Max(Leaf.LimitPayload(Services.Options.MaxPayloadBytes), LargestAnswerBytes);
 
     /// <summary>An outbox may have to fetch a message of its hub, which grows by a third as JSON. Such an answer must not end the connection.</summary>
-    private int LargestAnswerBytes => Leaf.Remote?.Forward is null ? 0 : (Math.Min(Leaf.MaxPayloadBytes, 64 << 20) / 3 * 4) + (64 << 10);
+    private int LargestAnswerBytes =>
+        Leaf.Remote?.Forward is null ? 0 : ((Leaf.Terms.ServerPayloadBytes is > 0 and < (64 << 20) and var bytes ? bytes : 64 << 20) / 3 * 4) + (64 << 10);
 
     private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));
 
@@ -125,6 +133,16 @@ internal sealed partial class LeafSession : IDisposable
     {
         _timer.Dispose();
         Leaf.Outbound.Dispose();
+    }
+
+    public void TakeInfo(LeafInfo info)
+    {
+        OnInfo?.Invoke(info);
+        if (HubLimit is { } limit && info.MaxPayload > 0)
+        {
+            limit.NoteAnnounced(info.MaxPayload);
+            Leaf.MaxPayloadBytes = limit.Bytes;
+        }
     }
 
     /// <summary>Ends the connection with an error, which both sides log.</summary>
@@ -175,9 +193,24 @@ internal sealed partial class LeafSession : IDisposable
             LogDropped(Services.Logger, Leaf, dropped);
         }
 
+        FollowPayloadLimit();
         Leaf.SuperClusterReplies.Expire(now);
         _ = MeasureAsync();
         _timer.Change(TimerRange.Fit(interval), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>The server that has dialed sends nothing above the limit that it knows, so it must learn when that is raised.</summary>
+    private void FollowPayloadLimit()
+    {
+        if (HubLimit is { } limit)
+        {
+            Leaf.MaxPayloadBytes = limit.Bytes;
+        }
+        else if (_toldPayloadBytes != MaxPayloadBytes)
+        {
+            _toldPayloadBytes = MaxPayloadBytes;
+            Leaf.Send(_description.Describe(Leaf).ToLine());
+        }
     }
 
     private async Task MeasureAsync()

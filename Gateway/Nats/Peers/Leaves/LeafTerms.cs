@@ -38,6 +38,9 @@ internal sealed record LeafTerms
 
     public required int Protocol { get; init; }
 
+    /// <summary>The <c>max_payload</c> of a server that this one has dialed, which holds for all its users; 0 if it names none.</summary>
+    public int ServerPayloadBytes { get; init; }
+
     /// <summary>Messages that may go to the other server.</summary>
     public required SubjectPermissions Sent { get; init; }
 
