@@ -70,6 +70,43 @@ public sealed class LeafTests
         }
     }
 
+    [Fact]
+    public async Task A_session_at_a_leaf_gets_the_messages_that_its_account_imports()
+    {
+        var leafPort = FreePort.Find();
+        await using var hub = new MqttServer
+        {
+            More = $$"""
+                leafnodes { listen: "127.0.0.1:{{leafPort}}", authorization { timeout: 60 } }
+                no_auth_user: a
+                accounts {
+                  A { jetstream: enabled, users: [ { user: a } ], exports: [ { stream: "plant.>" } ] }
+                  B { users: [ { user: b, password: b } ], imports: [ { stream { account: A, subject: "plant.>" } } ] }
+                }
+                """,
+        };
+        await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://b:b@127.0.0.1:{leafPort}\" }} ] }}" };
+        using var publisher = await ConnectAsync(await hub.GetPortAsync());
+        using var display = await ConnectAsync(await edge.GetPortAsync());
+        await display.SubscribeAsync("plant/#", 1);
+        var probe = display.TakeAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            await publisher.PublishAsync("plant/a", "probe", qos: 0);
+            return probe.IsCompleted;
+        });
+
+        await publisher.PublishAsync("plant/a", "acknowledged");
+        await publisher.PublishAsync("plant/a", "last", qos: 0);
+        var payload = await probe;
+        while (payload == "probe")
+        {
+            payload = await display.TakeAsync();
+        }
+
+        Assert.Equal("acknowledged", payload);
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("domain: west")]

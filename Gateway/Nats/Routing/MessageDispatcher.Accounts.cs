@@ -13,6 +13,9 @@ internal sealed partial class MessageDispatcher
     /// <summary>Most accounts that a message may pass through. A configuration has no cycles, but one may exist during a reload.</summary>
     private const int MaxDepth = 32;
 
+    /// <summary>Makes MQTT sessions take a message from their account's log. It stays behind, since the log of another account lacks the message.</summary>
+    private const string MqttQosHeader = "Nmqtt-Pub:";
+
     private Dictionary<SubjectTree, MatchCache>? _otherCaches;
 
     /// <summary>Dispatcher for messages forwarded to other accounts.</summary>
@@ -70,9 +73,7 @@ internal sealed partial class MessageDispatcher
         bool allowsTrace = false, bool isShared = false)
     {
         headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
-
-        // This header makes MQTT sessions take the message from their account's log, and that of the other account does not have it.
-        headers = headers.IndexOf("\r\nNmqtt-Pub:"u8) >= 0 ? HeaderBlock.Rewrite(headers, "", "Nmqtt-Pub:") : headers;
+        headers = HasMqttQos(headers) ? HeaderBlock.Rewrite(headers, "", MqttQosHeader) : headers;
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         Utf8Formatter.TryFormat(headers.Length + message.Payload.Length, digits, out var totalCount);
         Utf8Formatter.TryFormat(headers.Length, digits[totalCount..], out var headerCount);
@@ -113,6 +114,8 @@ internal sealed partial class MessageDispatcher
             : Trace is { } trace ? next.DispatchTraced(message.As(subject), trace, new MappedLeafSource(leaf))
             : next.Dispatch<MappedLeafSource, Untraced>(message.As(subject), new MappedLeafSource(leaf));
     }
+
+    private static bool HasMqttQos(ReadOnlySpan<byte> headers) => headers.IndexOf("\r\nNmqtt-Pub:"u8) >= 0;
 
     private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) =>
         trace is null ? Dispatch(message) : DispatchTraced(message, trace, default(LocalSource));
