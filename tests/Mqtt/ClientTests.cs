@@ -1,3 +1,6 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Threading.Channels;
 using Bayou.TestKit;
@@ -48,6 +51,31 @@ public sealed class ClientTests(SharedServer server)
         // As a packet, this is the beginning of a PUBLISH, for whose end the server would wait.
         await socket.SendAsync("0z"u8.ToArray(), WebSocketMessageType.Text, endOfMessage: true, deadline.Token);
         Assert.Equal(("mqtt", WebSocketMessageType.Close), (socket.SubProtocol, (await socket.ReceiveAsync(buffer, deadline.Token)).MessageType));
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_slow_modem_has_more_time_for_its_handshake_than_a_nats_client()
+    {
+        using var certificates = new TestCertificates();
+        var tls = $"tls {{ cert_file: \"{certificates.CertificateFile("server")}\", key_file: \"{certificates.KeyFile("server")}\" }}";
+        await using var secure = new MqttServer { More = tls, MoreMqtt = tls };
+        using var modem = new TcpClient();
+        await modem.ConnectAsync(IPAddress.Loopback, await secure.GetPortAsync());
+        for (var count = 0; count < 2; count++)
+        {
+            // The server closes this one when its time is up.
+            using var silent = new TcpClient();
+            await silent.ConnectAsync(IPAddress.Loopback, (await secure.GetAsync()).Port);
+            await silent.GetStream().CopyToAsync(Stream.Null).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        await using var stream = new SslStream(modem.GetStream(), leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
+        await stream.AuthenticateAsClientAsync("localhost");
+        await stream.WriteAsync(new Hello().Encode());
+        var answer = new byte[4];
+        await stream.ReadExactlyAsync(answer);
+        Assert.Equal([0x20, 2, 0, 0], answer);
     }
 
     [Fact, Trait("Stage", "long")]

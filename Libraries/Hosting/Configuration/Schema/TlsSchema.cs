@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -13,6 +14,9 @@ namespace Bayou.Hosting.Configuration.Schema;
 internal static class TlsSchema
 {
     private const string KnownUrls = "verify_cert_and_check_known_urls";
+
+    /// <summary>The time for the handshake of an MQTT client, which is that for its CONNECT. A cellular modem takes several seconds.</summary>
+    private const int MqttTimeoutSeconds = 30;
 
     /// <summary>Changes the TLS options of one kind of connection, starting from the defaults if there are none yet.</summary>
     private delegate ServerOptions Change(ServerOptions options, Func<TlsOptions, TlsOptions> change);
@@ -74,7 +78,9 @@ internal static class TlsSchema
     private static readonly OptionSchema<ServerOptions> WebSocketKeys =
         MakeKeys(ChangeWebSockets, MakeMapping(ChangeWebSockets), ForServersAlone, WithoutHandshakeFirst);
 
-    private static readonly OptionSchema<ServerOptions> MqttKeys = MakeKeys(ChangeMqtt, MakeMapping(ChangeMqtt), ForServersAlone, WithoutHandshakeFirst);
+    private static readonly OptionSchema<ServerOptions> MqttKeys = new(
+        MakeKeys(ChangeMqtt, MakeMapping(ChangeMqtt), ForServersAlone, WithoutHandshakeFirst).Options
+            .Select(static option => option.Name == "timeout" ? MakeTimeout(ChangeMqtt, MqttTimeoutSeconds) : option));
 
     private static readonly OptionSchema<ServerOptions> DashboardKeys = MakeKeys(ChangeDashboard, ForServersAlone, WithoutHandshakeFirst);
 
@@ -118,6 +124,11 @@ internal static class TlsSchema
             .Means("As `verify`; in addition the certificate names the user in `authorization.users`: by an e-mail address, host name or URI, or "
                 + "else by its subject.", "false").Reloads("MapUsers");
 
+    private static ConfigOption<ServerOptions> MakeTimeout(Change change, int seconds) =>
+        Option.Seconds<ServerOptions>("timeout", (options, value) =>
+            change(options, tls => tls with { Timeout = value == TimeSpan.Zero ? TimeSpan.FromSeconds(seconds) : value }))
+            .Means("Seconds for the handshake.", seconds.ToString(CultureInfo.InvariantCulture)).Reloads("Timeout");
+
     private static OptionSchema<ServerOptions> MakeKeys(Change change, params ConfigOption<ServerOptions>[] more) => new(
     [
         // Set by --tls, only to create the block: its presence turns TLS on.
@@ -138,9 +149,7 @@ internal static class TlsSchema
             .Means("PEM file with the roots that sign the certificates of the other side. Default: the roots of the system.").Reloads("CaFile"),
         Option.Boolean<ServerOptions>("verify", (options, value) => change(options, tls => tls with { VerifyClients = value }))
             .Means("Require a valid certificate from clients. Between servers it is always required.", "false").Reloads("VerifyClients"),
-        Option.Seconds<ServerOptions>("timeout", (options, value) =>
-            change(options, tls => tls with { Timeout = value == TimeSpan.Zero ? new TlsOptions().Timeout : value }))
-            .Means("Seconds for the handshake.", "2").Reloads("Timeout"),
+        MakeTimeout(change, new TlsOptions().Timeout.Seconds),
         Option.Checked<ServerOptions>("cipher_suites", Strings, (options, value, entry, reader) =>
             change(options, tls => tls with { CipherSuites = ReadCipherSuites((string[])value, entry, reader) }))
             .Means("Cipher suites of TLS 1.2, by their names in nats-server or at IANA. Default: those of the system. Not on Windows.")
@@ -320,7 +329,10 @@ internal static class TlsSchema
 
     private static ServerOptions ChangeMqtt(ServerOptions options, Func<TlsOptions, TlsOptions> change) => options with
     {
-        Gateway = options.Gateway with { Mqtt = options.Gateway.Mqtt with { Tls = change(options.Gateway.Mqtt.Tls ?? new TlsOptions()) } },
+        Gateway = options.Gateway with
+        {
+            Mqtt = options.Gateway.Mqtt with { Tls = change(options.Gateway.Mqtt.Tls ?? new() { Timeout = TimeSpan.FromSeconds(MqttTimeoutSeconds) }) },
+        },
     };
 
     private static ServerOptions ChangeRoutes(ServerOptions options, Func<TlsOptions, TlsOptions> change) =>
