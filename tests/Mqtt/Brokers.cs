@@ -94,6 +94,8 @@ public sealed class SharedServer : MqttServer
               FULL { jetstream: enabled, users: [ { user: full, password: f } ] }
               FRESH { jetstream: enabled, users: [ { user: fresh, password: f } ] }
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
+              WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
+              BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }
               BARE { users: [ { user: bare, password: b } ] }
             }
             """.Replace("LONG", LongPassword, StringComparison.Ordinal);

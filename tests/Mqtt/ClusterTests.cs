@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -31,6 +32,30 @@ public sealed class ClusterTests
         Assert.Equal("gone", await third.TakeAsync());
         await third.SubscribeAsync("command", 1);
         Assert.Equal("done", await third.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_message_waits_for_a_stream_whose_only_server_is_down_and_its_device_stays_connected()
+    {
+        await using var cluster = new ThreeServers();
+        await cluster.StartAsync();
+        (await cluster.ConnectAsync(0, new Hello())).Dispose();
+        await using var nats = await NatsConnection.ConnectAsync(cluster.Servers[0].Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.T", """{"name":"T","subjects":["t"]}""");
+        var down = (await nats.AskJetStreamAsync("STREAM.INFO.T")).GetProperty("cluster").GetProperty("leader").GetString()![^1] - '0';
+        await cluster.Servers[down].KillAsync();
+        await using var other = await NatsConnection.ConnectAsync(cluster.Servers[(down + 1) % 3].Port);
+
+        // The first publish may be in doubt, while the loss of the server is not known yet.
+        await other.RequestAsync("t", "refused"u8);
+        using var device = await cluster.ConnectAsync((down + 1) % 3, Hello.Lasting());
+        await device.SubscribeAsync("t");
+        await device.SendAsync(device.EncodePublish("t", "waits", qos: 1, id: 1));
+        Assert.Equal("waits", await device.TakeAsync());
+        await device.PingAsync();
+
+        await cluster.StartAgainAsync(down);
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
     }
 
     /// <summary>Clients that keep to the standard publish and receive without a pause, while each server is killed twice.</summary>

@@ -109,17 +109,60 @@ public sealed class RefusalTests(SharedServer server)
     }
 
     /// <summary>v3 4.8.0-2.</summary>
-    [Fact]
-    public async Task A_client_with_too_many_messages_that_wait_is_closed()
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_client_with_too_many_messages_that_wait_is_not_read_and_is_closed_only_beyond_its_keep_alive(bool getsRoom)
     {
+        const int Count = 100;
         await using var nats = await server.ConnectNatsAsync();
-        await CreateAsync(nats, new() { MaxMsgs = 1 });
-        using var device = await ConnectAsync(server.Port, 5);
-        await device.PublishAsync(_name, "fills it");
-        await device.SendAsync([.. Enumerable.Range(1, 4096).SelectMany(id => device.EncodePublish(_name, "", qos: 1, id))]);
-        await device.PingAsync();
-        await device.SendAsync(device.EncodePublish(_name, "", qos: 1, id: 5000));
-        Assert.Equal(0x97, await device.ExpectEndAsync());
+        var stream = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        (await nats.CreateJetStreamContext().PublishAsync(_name, "fills it")).EnsureSuccess();
+        var hits = await CountHitsAsync();
+        using var device = await ConnectAsync(server.Port, new Hello(5) { KeepAlive = getsRoom ? 3600 : 3 });
+        var sending = device.SendAsync([.. Enumerable.Range(1, Count).SelectMany(id => device.EncodePublish(_name, new string('x', 90_000), qos: 1, id))]);
+        if (!getsRoom)
+        {
+            Assert.Equal(0x97, await device.ExpectEndAsync());
+            return;
+        }
+
+        await Eventually.HoldsAsync(async () => await CountHitsAsync() > hits);
+        await stream.UpdateAsync(stream.Info.Config with { MaxMsgs = -1 });
+        for (var id = 1; id <= Count; id++)
+        {
+            Assert.Equal(0, await device.ExpectAckAsync(PubAck, id));
+        }
+
+        await sending;
+
+        async Task<double> CountHitsAsync()
+        {
+            try
+            {
+                return await server.ReadMetricAsync("mqtt.held_back");
+            }
+            catch (InvalidOperationException)
+            {
+                // A limit has no metric until it is reached.
+                return 0;
+            }
+        }
+    }
+
+    /// <summary>v3 4.7.3-3; v5 4.7.3-3.</summary>
+    [Theory, InlineData(4, 0), InlineData(4, 1), InlineData(4, 2), InlineData(5, 0), InlineData(5, 1), InlineData(5, 2)]
+    public async Task A_message_beyond_the_limits_of_the_server_is_answered_and_harms_no_other(int version, int qos)
+    {
+        using var watcher = await ConnectAsync(await server.GetPortAsync());
+        await watcher.SubscribeAsync(_name, 1);
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(version));
+        var hasReason = version == 5 && qos > 0;
+
+        // In version 5 the packet is within the size that the client was told, and its correlation data grow as a header.
+        var (payload, properties) = (new string('x', version == 5 ? 96_000 : 3_000_000), (byte[])[0x09, .. Binary(new byte[3500])]);
+        Assert.Equal(hasReason ? 0x83 : 0, await device.PublishAsync(_name, payload, qos, properties: properties));
+        Assert.Equal(hasReason ? 0x90 : 0, await device.PublishAsync(new string('.', 65_535), "", qos));
+        await device.PublishAsync(_name, "next");
+        Assert.Equal("next", await watcher.TakeAsync());
     }
 
     [Fact]

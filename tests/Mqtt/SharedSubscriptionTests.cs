@@ -171,6 +171,43 @@ public sealed class SharedSubscriptionTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_clean_member_gives_back_the_messages_of_qos_2_that_it_was_not_sent()
+    {
+        const int Rounds = 10, Count = 10;
+        var (hello, taken) = (Hello.Lasting(), new List<string>());
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync(Filter, 1);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port);
+        for (var round = 0; round < Rounds; round++)
+        {
+            for (var number = 0; number < Count; number++)
+            {
+                await publisher.PublishAsync(_topic, $"{(round * Count) + number}", qos: 2);
+            }
+
+            // Its goodbye comes while the messages are on their way to it, or in the last round behind the first.
+            using var passing = await ConnectAsync(server.Port);
+            await passing.SubscribeAsync(Filter, 2);
+            taken.AddRange(round == Rounds - 1 ? [await passing.TakeAsync()] : (string[])[]);
+            await passing.SendAsync([0xE0, 0]);
+            while (await passing.ReadAsync() is var (kind, body))
+            {
+                taken.Add(passing.Decode(kind, body).Payload);
+            }
+        }
+
+        await publisher.PublishAsync(_topic, "end");
+        using var second = await ConnectAsync(server.Port, hello);
+        while (await second.TakeAsync() is not "end" and var payload)
+        {
+            taken.Add(payload);
+        }
+
+        Assert.Equal(Enumerable.Range(0, Rounds * Count), taken.Select(int.Parse).Order());
+    }
+
+    [Fact]
     public async Task A_member_without_room_is_passed_over()
     {
         // A Receive Maximum of 1.

@@ -322,11 +322,40 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal((2, "second"), ((await client.ReceiveAsync()).Qos, await client.TakeAsync()));
     }
 
-    /// <summary>v3 3.9.3-1 3.9.3-2 4.7.1-2 4.7.1-3 4.7.3-1; v5 3.9.3-1 3.9.3-2 4.7.1-1 4.7.1-2 4.7.3-1 4.8.2-1 4.8.2-2.</summary>
+    /// <summary>With more than sixteen subscriptions, a session finds those of a message in a tree.</summary>
+    [Theory, InlineData(Broker.Bayou, 0), InlineData(Broker.Bayou, 16), InlineData(Broker.Mosquitto, 0)]
+    public async Task Overlapping_subscriptions_get_one_message_of_qos_0(Broker broker, int otherCount)
+    {
+        using var client = await ConnectAsync(await PortAsync(broker));
+        using var publisher = await ConnectAsync(await PortAsync(broker));
+        string[] filters = [$"{_topic}/#", $"{_topic}/+", $"{_topic}/a"];
+        await client.SubscribeAsync([.. filters.Concat(Enumerable.Range(0, otherCount).Select(number => $"{_topic}/{number}")).Select(static one => (one, 0))]);
+        foreach (var (qos, filter) in filters.Index())
+        {
+            await publisher.PublishAsync($"{_topic}/a", "first", qos);
+            await publisher.PublishAsync($"{_topic}/a", "second", qos: 0);
+            Assert.Equal(("first", "second"), (await client.TakeAsync(), await client.TakeAsync()));
+            await client.UnsubscribeAsync(filter);
+        }
+    }
+
+    [Theory, InlineData(Broker.Bayou, 0), InlineData(Broker.Bayou, 1), InlineData(Broker.Mosquitto, 1)]
+    public async Task A_bridge_does_not_get_its_own_messages_and_learns_which_are_retained(Broker broker, int qos)
+    {
+        using var bridge = await ConnectAsync(await PortAsync(broker), new Hello(Version: 0x84));
+        using var publisher = await ConnectAsync(await PortAsync(broker));
+        await bridge.SubscribeAsync($"{_topic}/#", qos);
+        await bridge.PublishAsync($"{_topic}/up", "own", qos);
+        await publisher.PublishAsync($"{_topic}/down", "state", qos, retain: true);
+        var message = await bridge.ReceiveAsync();
+        Assert.Equal(("state", true), (message.Payload, message.IsRetained));
+    }
+
+    /// <summary>v3 3.9.3-1 3.9.3-2 4.7.3-1; v5 3.9.3-1 3.9.3-2 4.7.3-1 4.8.2-1 4.8.2-2.</summary>
     [Theory, InlineData(4, 0x80), InlineData(5, 0x8F)]
     public async Task A_wrong_filter_is_refused_and_the_others_are_not(int version, byte refusal)
     {
-        string[] wrong = ["a/#/b", "a#", "a/b+", "$share/", "$share/g", "$share//a", "$share/g+/a", "$share/g/", new('a', 5000)];
+        string[] wrong = ["$share/", "$share/g", "$share//a", "$share/+/a", "$share/g/", new('a', 5000)];
         using var client = await ConnectAsync(await bayou.GetPortAsync(), version);
         Assert.Equal([.. wrong.Select(_ => refusal), 1], await client.SubscribeAsync([.. wrong.Append(_topic).Select(static filter => (filter, 1))]));
     }

@@ -7,6 +7,9 @@ namespace Bayou.Gateway.Mqtt.Connections;
 /// <summary>The connection whose publishes are held back.</summary>
 internal interface IHeldPublisher
 {
+    /// <summary>Whether a refused message is surely not stored, and is to be sent to its stream again.</summary>
+    bool HoldsBack(RefusedPublish refused);
+
     /// <summary>Judges a refusal that no further try will mend, and returns the reason for the message's acknowledgement.</summary>
     /// <exception cref="MqttException">The connection must end.</exception>
     ReasonCode Judge(RefusedPublish refused, bool isAcknowledged);
@@ -18,8 +21,8 @@ internal interface IHeldPublisher
 }
 
 /// <summary>
-/// The messages of one client for which a stream has no room. Each is sent again, to that stream alone, until it is stored. Its acknowledgement waits for that,
-/// and so do all later ones, which must keep their order. The connection is read meanwhile, so its pings are answered. Any thread.
+/// The messages of one client that a stream cannot take now. Each is sent again, to that stream alone, until it is stored. Its acknowledgement waits for that,
+/// and so do all later ones, which must keep their order. Up to a limit the connection is read meanwhile, so its pings are answered. Any thread.
 /// </summary>
 internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clientNotes, TimeProvider time)
 {
@@ -32,12 +35,25 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private readonly StreamingConnection _sender = new() { Refusals = new RefusalNotes { IsRepeating = true } };
     private readonly List<Copy> _copies = [];
     private readonly Queue<Answer> _answers = new();
+    private TaskCompletionSource? _room;
     private long _bytes;
     private bool _isRunning;
     private volatile bool _isStopped;
 
     /// <summary>Whether an acknowledgement that is sent now would overtake one that waits.</summary>
     public bool IsBusy => Volatile.Read(ref _isRunning);
+
+    /// <summary>Under the lock.</summary>
+    private bool IsFull => Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes;
+
+    /// <summary>Completes when <see cref="TryAdd"/> takes more.</summary>
+    public Task WhenRoomAsync()
+    {
+        lock (_gate)
+        {
+            return IsFull ? (_room ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+        }
+    }
 
     /// <summary>Whether the PUBREC for a packet id waits here.</summary>
     public bool HasReceived(ushort packetId)
@@ -55,7 +71,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     {
         lock (_gate)
         {
-            if (Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes)
+            if (IsFull)
             {
                 return false;
             }
@@ -121,6 +137,12 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 {
                     burst = _isStopped ? [] : [.. _copies.GroupBy(static copy => copy.Refused.Channel).SelectMany(copies => copies.Take(length))];
                     _isRunning = burst.Count > 0 || _isStopped;
+                    if (!IsFull)
+                    {
+                        _room?.SetResult();
+                        _room = null;
+                    }
+
                     return burst.Count > 0;
                 }
             }
@@ -155,7 +177,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         foreach (var refused in notes.TakeAll() ?? [])
         {
             var copy = burst[refused.Ticket];
-            if (refused.CanWait)
+            if (client.HoldsBack(refused))
             {
                 done.Remove(copy);
             }

@@ -26,6 +26,9 @@ internal sealed partial class MqttConnection
     /// <summary>Whether the client speaks some version of MQTT, and so understands a CONNACK.</summary>
     private bool _isAnswerable;
 
+    /// <summary>Whether the client is a bridge of version 3.1.1, which has no other way to ask for No Local and Retain As Published.</summary>
+    private bool _isBridge;
+
     /// <summary>The longest time between two packets of the client; zero for no limit.</summary>
     private TimeSpan _keepAlive;
 
@@ -33,7 +36,7 @@ internal sealed partial class MqttConnection
     {
         var reader = new PacketReader(body);
         _isAnswerable = true;
-        _isVersion5 = ConnectPacket.ReadIsVersion5(ref reader);
+        (_isVersion5, _isBridge) = ConnectPacket.ReadVersion(ref reader);
         var connect = ConnectPacket.Read(ref reader, _isVersion5);
 
         // A client of version 3.1.1 cannot be told another keep alive.
@@ -85,7 +88,8 @@ internal sealed partial class MqttConnection
             return;
         }
 
-        fresh = fresh with { Epoch = account.Stores.NewEpoch() };
+        var denied = fresh.Expiry > 0 && Connection.Permissions?.Granted.Subscribe.Deny is { Count: > 0 } patterns ? patterns.ToArray() : null;
+        fresh = fresh with { Epoch = account.Stores.NewEpoch(), Denied = denied };
         (_fence, Sender.Refusals) = (RetainedMessages.FenceOf(fresh.Epoch), _refusals);
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
@@ -103,6 +107,7 @@ internal sealed partial class MqttConnection
         var session = _session = new Session(stored, account.Stores, writer, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail)
         {
             MaxHiddenLag = Options.Mqtt.MaxWaiting,
+            WithheldDropped = CountWithheldDropped,
         };
         Resubscribe(stored.Record, end);
         if (hasShares)
@@ -163,7 +168,11 @@ internal sealed partial class MqttConnection
         var subject = TopicNames.ToSubject(will.Topic) ?? throw new MqttException(ReasonCode.TopicNameInvalid, "the will's topic is empty, or has a wildcard");
         var block = new ArrayBufferWriter<byte>();
         var properties = WriteHeaders(block, will.Qos, will.IsRetained, will.Properties, AllowedProperties.Will);
-        RequireFit(subject, block.WrittenCount + will.Payload.Length);
+        if (FindMisfit(subject, block.WrittenCount + will.Payload.Length) is { } misfit)
+        {
+            throw misfit;
+        }
+
         if (will.Qos == 2 && Options.Mqtt.RejectsQos2)
         {
             throw new MqttException(ReasonCode.QosNotSupported, "the will has QoS 2, which reject_qos2_publish forbids");

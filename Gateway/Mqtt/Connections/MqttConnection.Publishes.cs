@@ -73,7 +73,12 @@ internal sealed partial class MqttConnection
         }
 
         var subject = FindSubject(packet.Topic, properties.Alias);
-        RequireFit(subject, headers.Length + packet.Payload.Length);
+        if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
+        {
+            RefuseMisfit(misfit, packet.Qos, packet.Id);
+            return ProtocolError.None;
+        }
+
         client.Reader.CountMessage(packet.Payload.Length);
         if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || IsBirth(subject)))
         {
@@ -205,20 +210,6 @@ internal sealed partial class MqttConnection
         return _subject.WrittenSpan;
     }
 
-    /// <summary>Checks an MQTT message against the size limits of NATS messages, since it is routed to the same servers.</summary>
-    private void RequireFit(ReadOnlySpan<byte> subject, int contentBytes)
-    {
-        if (subject.Length > _maxSubjectBytes)
-        {
-            throw new MqttException(ReasonCode.TopicNameInvalid, $"a topic is longer than the {_maxSubjectBytes} bytes that max_control_line allows");
-        }
-
-        if (contentBytes > _maxPayloadBytes)
-        {
-            throw new MqttException(ReasonCode.PacketTooLarge, $"a message with its properties has {contentBytes} bytes, more than max_payload");
-        }
-    }
-
     private void Hold(in PublishedMessage message, in PublishPacket packet, int place, long? id, bool retainsFirst, bool isMapped)
     {
         var storedId = id is null ? [] : Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"mqtt:{id:x}"));
@@ -293,7 +284,10 @@ internal sealed partial class MqttConnection
 
             await WhenStoredAsync();
             TakeRefusals(ref waiting);
-            Answer(waiting);
+            while (!TryAnswer(waiting))
+            {
+                await WaitForRoomAsync();
+            }
         }
         catch
         {

@@ -1,17 +1,21 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.Mqtt.Connections;
 
 /// <summary>
-/// Handles messages that a stream does not store. One that can never pass is acknowledged, in version 5 with a reason. One that finds no room is held
-/// back. Only if the stream fails, and may have stored it, the connection ends, so that the client sends the message again. QoS 0 never ends a connection.
+/// Handles messages that a stream does not store. One that can never pass is acknowledged, in version 5 with a reason. One that may pass later is held
+/// back. If a stream fails and may have stored it, the connection ends, so that the client sends the message again. QoS 0 never ends a connection.
 /// </summary>
 internal sealed partial class MqttConnection : IHeldPublisher
 {
     /// <summary>The ticket of a retained message of QoS 0. Those of QoS 1 and 2 are the places of their acknowledgements in the round.</summary>
     private const int RetainedTicket = -2;
+
+    /// <summary>How long a client without a keep alive is not read while too much is held back. Nothing shows meanwhile whether it is still there.</summary>
+    private static readonly TimeSpan LongestUnread = TimeSpan.FromMinutes(10);
 
     private readonly RefusalNotes _refusals = new();
 
@@ -20,6 +24,11 @@ internal sealed partial class MqttConnection : IHeldPublisher
 
     /// <summary>Whether a retained message of this connection may still be on its way, although the connection has stopped waiting for it.</summary>
     private volatile bool _isInDoubt;
+
+    /// <summary>A server that cannot reach the streams of MQTT itself may be cut off, so its clients had better connect to another.</summary>
+    public bool HoldsBack(RefusedPublish refused) => refused.CanWait
+        || (refused is { Channel: not null, Verdict: { Reason: PublishRefusal.LeadershipLost or PublishRefusal.Restoring, IsInDoubt: false } }
+            && !_account!.Stores.Log.Stream.HasRefused(refused) && !_account.Stores.Retained.HasRefused(refused));
 
     public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
     {
@@ -55,7 +64,7 @@ internal sealed partial class MqttConnection : IHeldPublisher
 
         foreach (var refused in all)
         {
-            if (refused.CanWait)
+            if (HoldsBack(refused))
             {
                 (waiting ??= []).Add(refused);
             }
@@ -66,20 +75,13 @@ internal sealed partial class MqttConnection : IHeldPublisher
         }
     }
 
-    /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back.</summary>
-    private void Answer(List<RefusedPublish>? waiting)
+    /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back; false if too much waits there.</summary>
+    private bool TryAnswer(List<RefusedPublish>? waiting)
     {
         if (waiting is not null || _heldBack is { IsBusy: true })
         {
             _heldBack ??= new HeldBackPublishes(this, _refusals, Time);
-            if (!_heldBack.TryAdd(_acks, waiting ?? []) && _acks.Count > 0)
-            {
-                CountLimit("mqtt.held_back");
-                throw new MqttException(
-                    ReasonCode.QuotaExceeded, $"{HeldBackPublishes.MaxCount} messages or {HeldBackPublishes.MaxBytes} bytes wait for room in a stream");
-            }
-
-            return;
+            return _heldBack.TryAdd(_acks, waiting ?? []) || _acks.Count == 0;
         }
 
         var isFlushOwed = false;
@@ -94,6 +96,21 @@ internal sealed partial class MqttConnection : IHeldPublisher
         }
 
         _output!.Flush(isFlushOwed);
+        return true;
+    }
+
+    /// <summary>Reads no more of the client until less is held back, for no longer than the client may be silent.</summary>
+    private async Task WaitForRoomAsync()
+    {
+        CountLimit("mqtt.held_back");
+        var room = _heldBack!.WhenRoomAsync();
+        Task over = Task.WhenAny(room, Connection.Closing);
+        await over.WaitAsync(_keepAlive > TimeSpan.Zero ? _keepAlive * 1.5 : LongestUnread, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!room.IsCompleted)
+        {
+            throw new MqttException(
+                ReasonCode.QuotaExceeded, $"{HeldBackPublishes.MaxCount} messages or {HeldBackPublishes.MaxBytes} bytes wait for a stream for too long");
+        }
     }
 
     /// <summary>In version 5 a refusal ends the exchange of QoS 2. Otherwise the packet id is taken until its PUBREL.</summary>

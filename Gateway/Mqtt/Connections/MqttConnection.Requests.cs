@@ -31,7 +31,7 @@ internal sealed partial class MqttConnection
         var line = HeaderBlock.Line(MqttHeaders.Correlation, MessageProperties.ToBase64(correlation));
         var headers = HeaderBlock.Rewrite(message.Headers, line, "Nmqtt-Correlation:");
         var reply = new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload };
-        if (Array.Find(_session!.Subscriptions, one => !one.IsInbox && one.Matches(subject)) is { } subscription
+        if (Array.Find(_session!.FindCandidates(subject).ToArray(), one => !one.IsInbox && one.Matches(subject)) is { } subscription
             && Connection.Permissions?.AllowDelivery(reply) != false)
         {
             _output!.Flush(_output.Settle(_output.Pass(reply, isRetained: false, subscription.Record.Identifier)));

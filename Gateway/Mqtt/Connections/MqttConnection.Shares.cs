@@ -53,7 +53,8 @@ internal sealed partial class MqttConnection
     {
         CountLimit("mqtt.max_share_members");
         var refusal = Refuse(subscription.Record, ReasonCode.QuotaExceeded, "it has as many members as mqtt.max_share_members allows");
-        EndSubscription(subscription);
+        _subscriptions.Remove(subscription);
+        StopListening(subscription);
         if (isResumed)
         {
             _subscriptions.Set(new SessionSubscription(subscription.Record, subscription.Filter) { Refusal = refusal });

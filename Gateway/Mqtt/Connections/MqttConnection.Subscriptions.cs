@@ -25,6 +25,7 @@ internal sealed partial class MqttConnection
     private const int MaxSessionFilterBytes = 8 << 20;
 
     private readonly SubscriptionTable _subscriptions = new();
+    private bool _hasDroppedWithheld;
 
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
     {
@@ -42,7 +43,8 @@ internal sealed partial class MqttConnection
 
         if (!record.ReadsLog || !IsInLog(message))
         {
-            return _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
+            return !_isVersion5 && subscription.QueueGroup is null && IsPassedByOlder(record, message) ? AppendResult.Refused
+                : _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
         }
 
         if (subscription.QueueGroup is null)
@@ -66,13 +68,44 @@ internal sealed partial class MqttConnection
     /// <summary>Builds the id of a core subscription. A space is a safe separator, since only the filter can contain one.</summary>
     private static byte[] SidOf(string pattern, string filter) => Encoding.UTF8.GetBytes($"{pattern} {filter}");
 
-    /// <summary>Ends the connection if its user may now have a hidden subscription. The next connection sends what has waited for that.</summary>
+    /// <summary>Ends the connection if its user may now have a hidden subscription, or withheld messages. The next connection sends what has waited.</summary>
     public void TakeRights()
     {
-        if (_session is { } session && Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter)))
+        if (_session is { } session
+            && (session.TakeRights() || Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter))))
         {
             Close(ReasonCode.AdministrativeAction);
         }
+    }
+
+    private void CountWithheldDropped()
+    {
+        CountLimit("mqtt.withheld");
+        if (!Interlocked.Exchange(ref _hasDroppedWithheld, true))
+        {
+            LogWithheldDropped(logger, Connection);
+        }
+    }
+
+    /// <summary>
+    /// Whether an older subscription passes a message on with QoS 0. A client of version 3.1.1 cannot tell copies apart, and hands each to all its matching
+    /// callbacks. A subscription that is just beginning or ending is not in the session, and leaves the message to no other.
+    /// </summary>
+    private bool IsPassedByOlder(SubscriptionRecord record, in PublishedMessage message)
+    {
+        var (hasSeveral, hasOlder) = (_session!.Subscriptions.Length > 1, false);
+        foreach (var other in hasSeveral ? _session.FindCandidates(message.Subject) : [])
+        {
+            if (other.Record.Filter == record.Filter)
+            {
+                return hasOlder;
+            }
+
+            hasOlder = hasOlder || (other.Filter.Group is null && other.Matches(message.Subject) && !(other.Record.ReadsLog && IsInLog(message))
+                && !(other.Record.NoLocal && ReferenceEquals(message.Publisher, Connection)));
+        }
+
+        return false;
     }
 
     private bool IsPermitted(TopicFilter filter) =>
@@ -135,8 +168,8 @@ internal sealed partial class MqttConnection
                 Filter = requested.Filter,
                 Qos = Math.Min(requested.Qos, (byte)(Options.Mqtt.DowngradesQos2 ? 1 : 2)),
                 IsDowngraded = requested.Qos == 0 && reading is not null,
-                NoLocal = requested.NoLocal,
-                RetainAsPublished = requested.RetainAsPublished,
+                NoLocal = requested.NoLocal || (_isBridge && !TopicFilter.IsShared(requested.Filter)),
+                RetainAsPublished = requested.RetainAsPublished || _isBridge,
                 Identifier = packet.Identifier,
                 Since = reading?.Since ?? end,
             };
@@ -200,7 +233,7 @@ internal sealed partial class MqttConnection
     private async Task UnsubscribeAsync(UnsubscribePacket packet)
     {
         var session = _session!;
-        var readLog = false;
+        List<SessionSubscription> ended = [];
         var results = packet.Filters.ConvertAll(filter =>
         {
             if (_subscriptions.Find(filter) is not { IsInbox: false } subscription)
@@ -208,12 +241,15 @@ internal sealed partial class MqttConnection
                 return ReasonCode.NoSubscriptionExisted;
             }
 
-            EndSubscription(subscription);
-            readLog |= subscription.Record.ReadsLog;
+            _subscriptions.Remove(subscription);
+            ended.Add(subscription);
             return ReasonCode.Success;
         });
+
+        // In this order, since others leave a message to an older subscription for as long as the session has that.
         session.Subscribe(_subscriptions, end: 0);
-        if (readLog || session.IsPersistent)
+        ended.ForEach(StopListening);
+        if (ended.Exists(static one => one.Record.ReadsLog) || session.IsPersistent)
         {
             await session.SaveAsync();
         }
@@ -226,9 +262,8 @@ internal sealed partial class MqttConnection
         _output!.Send(PacketWriter.UnsubAck(_isVersion5, packet.Id, results));
     }
 
-    private void EndSubscription(SessionSubscription subscription)
+    private void StopListening(SessionSubscription subscription)
     {
-        _subscriptions.Remove(subscription);
         foreach (var pattern in subscription.Filter.Patterns)
         {
             if (Connection.Subscriptions.Find(SidOf(pattern, subscription.Record.Filter)) is { } core)

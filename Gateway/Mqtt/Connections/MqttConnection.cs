@@ -79,6 +79,12 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         {
             while (error == ProtocolError.None && input[consumed..] is { IsEmpty: false } rest)
             {
+                if (_skipped.Count > 0)
+                {
+                    consumed += Skip(rest.Length);
+                    continue;
+                }
+
                 var (kind, flags) = ((PacketKind)(rest[0] >> 4), rest[0] & 15);
                 if ((_connect is null) != (kind == PacketKind.Connect))
                 {
@@ -89,6 +95,18 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
                 {
                     needed = rest.Length + 1;
                     return ParseStatus.NeedMoreData;
+                }
+
+                if (kind == PacketKind.Publish && length > _maxPayloadBytes && !_isVersion5)
+                {
+                    if (BeginSkipping(flags, rest[(1 + lengthBytes)..], length) is { } headBytes)
+                    {
+                        needed = 1 + lengthBytes + headBytes;
+                        return ParseStatus.NeedMoreData;
+                    }
+
+                    consumed += 1 + lengthBytes;
+                    continue;
                 }
 
                 if (length > (kind == PacketKind.Publish ? _maxPayloadBytes : MaxControlBytes))
@@ -367,4 +385,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     [LoggerMessage(3403, LogLevel.Warning, "{Connection} - MQTT subscription to {Filter} is refused: {Reason}")]
     private static partial void LogNotSubscribed(ILogger logger, ClientConnection connection, string filter, string reason);
+
+    [LoggerMessage(3405, LogLevel.Warning, "{Connection} - MQTT session drops messages that it has kept although its user may not have them")]
+    private static partial void LogWithheldDropped(ILogger logger, ClientConnection connection);
 }

@@ -8,6 +8,9 @@ internal sealed class ConnectPacket
     private const byte Version4 = 4;
     private const byte Version5 = 5;
 
+    /// <summary>Version 3.1.1 with the bit by which Mosquitto says that it connects as a bridge.</summary>
+    private const byte BridgeVersion4 = 0x84;
+
     public required string ClientId { get; init; }
 
     /// <summary>Whether an earlier session of the client is discarded.</summary>
@@ -32,7 +35,7 @@ internal sealed class ConnectPacket
     public uint MaximumPacketSize { get; private set; } = uint.MaxValue;
 
     /// <summary>Reads the protocol's name and version, which decide how the rest is read and how an error in it is answered.</summary>
-    public static bool ReadIsVersion5(ref PacketReader reader)
+    public static (bool IsVersion5, bool IsBridge) ReadVersion(ref PacketReader reader)
     {
         var name = reader.ReadBinary();
         var isKnown = name.SequenceEqual("MQTT"u8);
@@ -41,8 +44,8 @@ internal sealed class ConnectPacket
             throw MqttException.Malformed("the protocol is not MQTT");
         }
 
-        return reader.ReadByte() is (Version4 or Version5) and var version && isKnown
-            ? version == Version5
+        return reader.ReadByte() is (Version4 or Version5 or BridgeVersion4) and var version && isKnown
+            ? (version == Version5, version == BridgeVersion4)
             : throw new MqttException(ReasonCode.UnsupportedProtocolVersion, "the version of MQTT is neither 3.1.1 nor 5");
     }
 

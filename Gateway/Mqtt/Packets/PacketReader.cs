@@ -15,6 +15,21 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
     /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character.</summary>
     public static bool IsText(ReadOnlySpan<byte> bytes) => bytes.Length <= ushort.MaxValue && !bytes.Contains((byte)0) && Utf8.IsValid(bytes);
 
+    /// <summary>Whether a text is not empty, and each of its wildcards is a whole level, <c>#</c> only the last.</summary>
+    public static bool IsFilter(ReadOnlySpan<char> text)
+    {
+        foreach (var range in text.Split('/'))
+        {
+            var level = text[range];
+            if (level.ContainsAny('+', '#') && (level.Length > 1 || (level is "#" && range.End.Value < text.Length)))
+            {
+                return false;
+            }
+        }
+
+        return !text.IsEmpty;
+    }
+
     /// <summary>Reads a number of variable length; false if the input ends within it.</summary>
     public static bool TryReadVarInt(ReadOnlySpan<byte> input, out int value, out int length)
     {
@@ -58,7 +73,8 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
 
     public string ReadString() => Encoding.UTF8.GetString(ReadText());
 
-    public string ReadFilter() => ReadString() is { Length: > 0 } filter ? filter : throw MqttException.Malformed("a topic filter is empty");
+    public string ReadFilter() =>
+        ReadString() is var filter && IsFilter(filter) ? filter : throw MqttException.Malformed("a topic filter is empty, or has a misplaced wildcard");
 
     /// <summary>The bytes of a packet's properties; empty for a client of version 3.1.1, which has none.</summary>
     public ReadOnlySpan<byte> ReadProperties(bool isVersion5) => isVersion5 ? Take(ReadVarInt()) : default;

@@ -19,7 +19,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// log, by the server at which it enters. Between systems that have a log each, that copy travels on a subject of its own, as with nats-server.
 /// Any thread.
 /// </summary>
-internal sealed class AccountStores : IInternalSubscriber
+internal sealed partial class AccountStores : IInternalSubscriber
 {
     /// <summary>Leaves room for the prefixes under which a subject is stored.</summary>
     public const int MaxSubjectBytes = NewRecord.MaxNameBytes - 1024;
@@ -71,8 +71,10 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <param name="retains">Whether it is to be retained.</param>
     /// <param name="id">The id by which the log recognises a repetition; empty for none.</param>
     /// <param name="fence">The <see cref="RetainedMessages.FenceOf"/> of a device's connection; empty for none.</param>
+    /// <param name="will">Follows the copies of a will; null for any other message.</param>
     public PublishOutcome Publish(
-        MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default, string fence = "")
+        MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default, string fence = "",
+        WillCopies? will = null)
     {
         var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
         dispatcher.MappedTo = mapped;
@@ -91,7 +93,8 @@ internal sealed class AccountStores : IInternalSubscriber
             return outcome;
         }
 
-        var sender = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : null;
+        var sender = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : will?.Sender;
+        will?.Subject = Encoding.UTF8.GetString(subject);
         dispatcher.RememberTouched(this);
         if (retains)
         {
@@ -102,7 +105,9 @@ internal sealed class AccountStores : IInternalSubscriber
         {
             // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
             var buffer = ArrayPool<byte>.Shared.Rent(ServedGroups.RoomFor(message.Headers));
-            AddToLog(sender, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: false, buffer) }, id);
+            var logged = ServedGroups.Add(message.Headers, served, withShares: false, buffer);
+            will?.Headers = logged.ToArray();
+            AddToLog(sender, subject, message with { Headers = logged }, id);
             Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: true, buffer) });
             ArrayPool<byte>.Shared.Return(buffer);
         }
@@ -120,18 +125,6 @@ internal sealed class AccountStores : IInternalSubscriber
 
     /// <inheritdoc cref="MqttFormats.TryRaiseLevelAsync"/>
     public Task<bool> TryRaiseLevelAsync() => Formats.TryRaiseLevelAsync(Account.Name);
-
-    /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
-    /// <param name="will">The will.</param>
-    /// <param name="epoch">The epoch in the stored session. The will is not retained if a later connection has fenced that.</param>
-    public Task PublishAsync(WillRecord will, long epoch)
-    {
-        var (dispatcher, subject) = (Account.Router.CreateDispatcher(isOfClient: true), Encoding.UTF8.GetBytes(will.Subject));
-        var message = new PublishedMessage { Subject = subject, Headers = will.Headers, Payload = will.Payload };
-        Publish(dispatcher, message, MqttHeaders.IsRetained(will.Headers), fence: RetainedMessages.FenceOf(epoch));
-        dispatcher.Flush();
-        return Task.WhenAll(Log.Stream.Server.WhenPublishesCompletedAsync(), Retained.WhenAnsweredAsync()).WaitAsync(PublishBacklog.Timeout, Time);
-    }
 
     /// <summary>Puts a message for which a shared subscription has chosen a session into the inbox of that session. On the thread of its publisher.</summary>
     public void HandOver(string key, SubscriptionRecord subscription, in PublishedMessage message)

@@ -30,7 +30,7 @@ internal sealed partial class MqttAccount : IDisposable
         (_api, _services, _prepare) = (api, services, new(MoveSessionsAsync));
         Stores = new AccountStores(account, streams, services) { Formats = formats };
         Owners = new SessionOwners(Stores, server);
-        Shares = new SharedSubscriptions(Stores, Owners, services.Logger);
+        Shares = new SharedSubscriptions(Stores, Owners, settings, services.Logger);
         Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);
         _subscriptions =
         [

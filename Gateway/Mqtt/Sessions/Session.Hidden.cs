@@ -8,13 +8,16 @@ internal sealed partial class Session
     /// <summary>How far a hidden subscription may fall behind the others in the log. Without a limit it would hold all their messages for ever.</summary>
     public int MaxHiddenLag { private get; init; }
 
-    private bool IsOnlyForHidden(byte[] subject) =>
-        Array.Exists(_subscriptions, one => one.IsHidden && one.Covers(subject)) && !Array.Exists(_subscriptions, one => one.Matches(subject));
+    private bool IsOnlyForHidden(byte[] subject)
+    {
+        var covering = Array.FindAll(_index.FindCandidates(subject).ToArray(), one => one.Covers(subject));
+        return covering.Length > 0 && Array.TrueForAll(covering, static one => one.IsHidden);
+    }
 
     /// <summary>Under the lock: puts a record's position back to the hidden subscriptions. The others note in <c>Since</c> how far they have come.</summary>
     private SessionRecord KeepHidden(SessionRecord record)
     {
-        var hidden = _subscriptions.Where(static one => one is { IsHidden: true, Record.ReadsLog: true }).Select(static one => one.Record)
+        var hidden = Subscriptions.Where(static one => one is { IsHidden: true, Record.ReadsLog: true }).Select(static one => one.Record)
             .ToDictionary(static one => one.Filter, StringComparer.Ordinal);
         if (hidden.Count == 0)
         {
@@ -22,7 +25,7 @@ internal sealed partial class Session
         }
 
         var (position, lag) = (record.Position, (ulong)MaxHiddenLag);
-        var oldest = position > lag && Array.Exists(_subscriptions, static one => one.LogPatterns.Length > 0) ? position - lag : 0;
+        var oldest = position > lag && Array.Exists(Subscriptions, static one => one.LogPatterns.Length > 0) ? position - lag : 0;
         return record with
         {
             Position = Math.Min(position, Math.Max(oldest, hidden.Values.Min(static one => one.Since))),

@@ -118,7 +118,7 @@ internal sealed partial class Session : ILogReader
         lock (_gate)
         {
             Advance();
-            _subscriptions = subscriptions;
+            _index.Change(subscriptions, table.TakeChanges());
             foreach (var filter in _retainedReads.Keys.Where(filter => table.Find(filter) is null).ToList())
             {
                 _retainedReads.Remove(filter);
@@ -305,6 +305,7 @@ internal sealed partial class Session : ILogReader
 
         waiting.Delivery = known ?? AddDelivery(waiting);
         waiting.Delivery.IsOpen = true;
+        waiting.Delivery.Record = waiting.Delivery.Record with { IsUnsent = false };
         _openCount++;
         return true;
     }
@@ -339,9 +340,21 @@ internal sealed partial class Session : ILogReader
         var published = new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers, Payload = message.Payload };
         var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
         var age = life is null ? 0 : AgeOf(message);
-        var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: waiting.Again is not null);
-        var isWanted = (waiting.Again is not null || !(age >= life && age > 0)) && MayReceive(published);
-        var result = isWanted ? _output.Publish(published, flags, waiting.Identifiers, age) : AppendResult.Refused;
+        var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: !waiting.IsFirst);
+        if (waiting is { Again: null, IsRetained: false, IsCopy: false })
+        {
+            CountPassed();
+        }
+
+        var (isExpired, permissions) = (waiting.IsFirst && age >= life && age > 0, _output.Connection.Permissions);
+        if (!isExpired && !MayReceive(permissions, published))
+        {
+            Withhold(waiting, permissions);
+            return false;
+        }
+
+        var result = isExpired ? AppendResult.Refused : _output.Publish(published, flags, waiting.Identifiers, age);
+        waiting.Delivery?.IsSent = result != AppendResult.Refused;
 
         // A closed connection also refuses messages; those must stay for the next connection.
         if (result == AppendResult.Refused && waiting.Delivery is { } delivery && !_output.IsClosed)
@@ -359,30 +372,13 @@ internal sealed partial class Session : ILogReader
     private uint AgeOf(StoredMessage message) =>
         (uint)Math.Max(0, (_stores.Sessions.Now - UnixTime.FromNanoseconds(message.Timestamp).ToUnixTimeMilliseconds()) / 1000);
 
-    /// <summary>Whether the client's user may have a stored message. If so, it may also answer it.</summary>
-    private bool MayReceive(in PublishedMessage message) => _output.Connection.Permissions is not { } permissions
-        || (permissions.AllowSubscribe(message.Subject, queueGroup: []) || IsOfGroup(message.Subject))
-        && permissions.AllowDelivery(message with { ReplyTo = HeaderBlock.Find(message.Headers, MqttHeaders.Reply) });
-
-    private bool IsOfGroup(ReadOnlySpan<byte> subject)
-    {
-        foreach (var subscription in _subscriptions)
-        {
-            if (subscription.Filter.Group is not null && subscription.Matches(subject))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     /// <summary>Under the lock.</summary>
     private void Complete(Delivery delivery)
     {
         if (_inFlight.GetValueOrDefault(delivery.Record.Id) == delivery)
         {
             _inFlight.Remove(delivery.Record.Id);
+            EndWithholding(delivery);
             _openCount -= delivery.IsOpen ? 1 : 0;
             delivery.Member?.Complete(delivery.Record.Sequence);
             SaveSoon();
@@ -430,10 +426,10 @@ internal sealed partial class Session : ILogReader
                 return true;
             }
 
-            var waiting = (record.IsRetained ? null : Match(_subscriptions, Key, message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
+            var waiting = (record.IsRetained ? null : Match(_index, Key, message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
             waiting.ShowsRetain |= record.IsRetained || record.ShowsRetain;
             waiting.Identifiers = IdentifiersAgain(record, waiting);
-            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, Copies = [] });
+            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, IsUnsent = record.IsUnsent, Copies = [] });
         }
 
         return true;
@@ -533,7 +529,7 @@ internal sealed partial class Session : ILogReader
             places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
         }
 
-        return Array.ConvertAll(_subscriptions, one =>
+        return Array.ConvertAll(Subscriptions, one =>
         {
             var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null;
             return place == one.Record.RetainedAfter ? one.Record : one.Record with { RetainedAfter = place };
@@ -550,7 +546,7 @@ internal sealed partial class Session : ILogReader
         ulong missed, after;
         lock (_gate)
         {
-            (subscriptions, missed) = (_subscriptions, _missed);
+            (subscriptions, missed) = (Subscriptions, _missed);
             after = Math.Max(_read, subscriptions.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
         }
 
@@ -558,7 +554,7 @@ internal sealed partial class Session : ILogReader
         var page = patterns.Length == 0 ? new ScanPage([], 0) : await _stores.Log.Stream.ReadNextAsync(patterns, after, PageLength);
         lock (_gate)
         {
-            if (subscriptions != _subscriptions || _isEnded)
+            if (subscriptions != Subscriptions || _isEnded)
             {
                 return true;
             }
@@ -586,7 +582,7 @@ internal sealed partial class Session : ILogReader
     private void TakeFromLog(StoredMessage message)
     {
         _read = message.Sequence;
-        if (Match(_subscriptions, Key, message) is { } waiting)
+        if (Match(_index, Key, message) is { } waiting)
         {
             Enqueue(waiting);
             foreach (var copy in waiting.Copies)
@@ -601,12 +597,12 @@ internal sealed partial class Session : ILogReader
     /// <summary>
     /// A message of the log is sent once for each subscription identifier, with the highest QoS of the subscriptions that have it. Null if none wants it.
     /// </summary>
-    internal static Waiting? Match(SessionSubscription[] subscriptions, string key, StoredMessage message, bool isAgain = false)
+    internal static Waiting? Match(SubscriptionIndex subscriptions, string key, StoredMessage message, bool isAgain = false)
     {
         var subject = message.EncodeSubject();
         var (headers, found) = (message.Headers, (Waiting?)null);
         List<int>? further = null;
-        foreach (var subscription in subscriptions)
+        foreach (var subscription in subscriptions.FindCandidates(subject))
         {
             var record = subscription.Record;
             if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Matches(subject)
@@ -686,6 +682,11 @@ internal sealed partial class Session : ILogReader
         /// <summary>The delivery of an earlier connection that it repeats; null for a new one.</summary>
         public Delivery? Again { get; init; }
 
+        /// <inheritdoc cref="DeliveryRecord.IsUnsent"/>
+        public bool IsUnsent { get; init; }
+
+        public bool IsFirst => Again is null || IsUnsent;
+
         /// <summary>The membership through which a shared subscription has dealt it; null for any other message.</summary>
         public ShareMember? Member { get; init; }
 
@@ -707,6 +708,12 @@ internal sealed partial class Session : ILogReader
 
         /// <summary>Whether it waits for a connection that may use its subscription.</summary>
         public bool IsHidden { get; set; }
+
+        /// <summary>Whether it waits for a connection that may have its topic.</summary>
+        public bool IsWithheld { get; set; }
+
+        /// <summary>Whether this connection has queued it for the socket.</summary>
+        public bool IsSent { get; set; }
     }
 
     /// <summary>The retained messages that a subscription has yet to get.</summary>

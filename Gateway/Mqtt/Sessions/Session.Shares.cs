@@ -11,7 +11,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
 /// Sends the messages that shared subscriptions deal to the session. One of QoS 1 stays the shared subscription's until the client acknowledges it, and is
-/// not saved with the session. One of QoS 2 must not go to a second client, so it moves into the session's inbox just before it is sent.
+/// not saved with the session. One of QoS 2 must not go to a second client, so it moves into the inbox of a lasting session just before it is sent. Any
+/// other session would take its inbox with it, so the shared subscription notes such a message instead, and gets it back if it was not sent.
 /// </summary>
 internal sealed partial class Session
 {
@@ -55,6 +56,7 @@ internal sealed partial class Session
                 }
 
                 var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
+                entry = entry with { Denied = DeniedChecksum };
                 _memberships[filter] = member = shares.Add(
                     filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription, MaxMembers = maxMembers });
                 _members.Add(member);
@@ -81,6 +83,10 @@ internal sealed partial class Session
         lock (_gate)
         {
             (members, isLasting) = ([.. _members], _record.Expiry > 0);
+            foreach (var delivery in _inFlight.Values.Where(static one => one is { IsSent: true, Record.Qos: 2 }))
+            {
+                delivery.Member?.Complete(delivery.Record.Sequence);
+            }
         }
 
         Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.Qos > 0));
@@ -111,9 +117,11 @@ internal sealed partial class Session
         foreach (var message in Volatile.Read(ref _isEnded) ? [] : messages)
         {
             var (subject, qos) = (message.EncodeSubject(), Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)));
-            if (!subscription.Matches(subject) || !MayReceive(new PublishedMessage { Subject = subject, Headers = message.Headers }))
+            var permissions = _output.Connection.Permissions;
+            if (!subscription.Matches(subject) || !MayReceive(permissions, new PublishedMessage { Subject = subject, Headers = message.Headers }))
             {
-                member.Refuse(message.Sequence);
+                CountPassed();
+                member.Refuse(message.Sequence, isForNow: NoteDenial(subject, permissions, isAgain: false));
             }
             else
             {
@@ -123,11 +131,19 @@ internal sealed partial class Session
         }
 
         var moves = wanted.FindAll(static waiting => waiting.Qos == 2);
-        await Task.WhenAll(moves.Select(MoveToInboxAsync));
+        if (IsPersistent)
+        {
+            await Task.WhenAll(moves.Select(MoveToInboxAsync));
+        }
+        else if (moves.Count > 0 && !await member.TryBeginSendingAsync(moves.Select(static waiting => waiting.Message.Sequence)))
+        {
+            return true;
+        }
+
         lock (_gate)
         {
-            wanted.FindAll(static waiting => waiting.Qos < 2).ForEach(Enqueue);
-            if (moves.Count > 0)
+            wanted.FindAll(waiting => waiting.Qos < 2 || !IsPersistent).ForEach(Enqueue);
+            if (moves.Count > 0 && IsPersistent)
             {
                 // The inbox is read before more is moved into it, which no other member could get any more.
                 Advance();

@@ -17,6 +17,7 @@ internal sealed partial class Session : IDisposable
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
+    private readonly SubscriptionIndex _index = new();
     private readonly AccountStores _stores;
     private readonly SessionWriter _writer;
     private readonly ClientOutput _output;
@@ -33,7 +34,6 @@ internal sealed partial class Session : IDisposable
     /// <summary>The fields of the record that only a CONNECT and a DISCONNECT change.</summary>
     private SessionRecord _record;
 
-    private volatile SessionSubscription[] _subscriptions = [];
     private ulong _version;
     private ITimer? _saveTimer;
     private bool _isSaveDue;
@@ -51,6 +51,8 @@ internal sealed partial class Session : IDisposable
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
         (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
+        SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny, endsWait: false);
+        _passedCount = _record.Passed;
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -72,7 +74,7 @@ internal sealed partial class Session : IDisposable
     public bool IsPersistent { get; }
 
     /// <summary>The subscriptions. They change on the client's read loop only.</summary>
-    public SessionSubscription[] Subscriptions => _subscriptions;
+    public SessionSubscription[] Subscriptions => _index.All;
 
     /// <summary>Whether the session's messages are marked with their origin, because a subscription does not want its own (No Local).</summary>
     public bool MarksOrigin { get; private set; }
@@ -91,6 +93,9 @@ internal sealed partial class Session : IDisposable
 
     /// <summary>Whether the end of the connection publishes a retained will without a delay.</summary>
     public bool RetainsWillAtOnce => _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
+
+    /// <inheritdoc cref="SubscriptionIndex.FindCandidates"/>
+    public ReadOnlySpan<SessionSubscription> FindCandidates(scoped ReadOnlySpan<byte> subject) => _index.FindCandidates(subject);
 
     /// <summary>Completes when the session, as it is now, is stored.</summary>
     /// <exception cref="MqttException">It is not, or may not be.</exception>
@@ -250,6 +255,8 @@ internal sealed partial class Session : IDisposable
             LastId = _lastId,
             Received = _received.Count == 0 ? null : new(_received),
             Attempts = _attempts.Count == 0 ? null : new(_attempts),
+            Denied = IsPersistent && _denied.Length > 0 ? _denied : null,
+            Passed = _withheldUnder is null ? 0 : _passedCount,
         });
     }
 

@@ -123,6 +123,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             {
                 if (earlier?.Will is { } will && (!isPresent || earlier.WillDue <= now))
                 {
+                    // Copies that find no room are not kept, since the client is back.
                     await stores.PublishAsync(will, record.Epoch);
                 }
 
@@ -163,8 +164,11 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
         if (delay <= 0)
         {
-            await stores.PublishAsync(record.Will!, record.Epoch);
-            if (isSettled && record.Epoch != 0)
+            if (await stores.PublishAsync(record.Will!, record.Epoch) is { } owed)
+            {
+                await stores.Sessions.TryWriteAsync(session.Key, session.Version, record with { Will = owed });
+            }
+            else if (isSettled && record.Epoch != 0)
             {
                 // Otherwise each broken connection would leave a fence in the stream for a day.
                 session.EndEpoch();
@@ -178,26 +182,15 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     }
 
     /// <summary>Takes the will out of one version of a session and publishes it, unless the session has changed meanwhile.</summary>
-    public Task PublishWillAsync(StoredSession session) => TryAbandonAsync(session, session.Record!, session.Record!.Will);
+    /// <returns>False if copies of it are still owed.</returns>
+    public async Task<bool> PublishWillAsync(StoredSession session) => !(await AbandonAsync(session, session.Record!, session.Record!.Will)).IsOwed;
 
     /// <summary>Replaces one version of a session by a record whose client is away, and fences its last connection; false if the session has changed.</summary>
     /// <param name="session">The version to replace.</param>
     /// <param name="record">The new record.</param>
     /// <param name="will">Its will if that is due, which is then taken out and published.</param>
-    public async Task<bool> TryAbandonAsync(StoredSession session, SessionRecord record, WillRecord? will)
-    {
-        // A retained will gets an epoch of its own, since that of the connection is fenced here.
-        var next = will is null ? record : record with { Will = null, Epoch = MqttHeaders.IsRetained(will.Headers) ? stores.NewEpoch() : record.Epoch };
-        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, next) is null)
-        {
-            return false;
-        }
-
-        // The stream takes the fence and the will in this order. The will is in no record any more, so it must not wait for a fence that fails.
-        var fencing = stores.Retained.FenceAsync(record);
-        await Task.WhenAll(fencing, will is null ? Task.CompletedTask : stores.PublishAsync(will, next.Epoch));
-        return true;
-    }
+    public async Task<bool> TryAbandonAsync(StoredSession session, SessionRecord record, WillRecord? will) =>
+        (await AbandonAsync(session, record, will)).IsReplaced;
 
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
     {
@@ -219,6 +212,26 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     void IInternalSubscriber.OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each message is acted on when it arrives.
+    }
+
+    private async Task<(bool IsReplaced, bool IsOwed)> AbandonAsync(StoredSession session, SessionRecord record, WillRecord? will)
+    {
+        // A retained will gets an epoch of its own, since that of the connection is fenced here.
+        var needsEpoch = will is { Owed: null } && MqttHeaders.IsRetained(will.Headers);
+        var next = will is null ? record : record with { Will = null, Epoch = needsEpoch ? stores.NewEpoch() : record.Epoch };
+        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, next) is not { } version)
+        {
+            return (false, false);
+        }
+
+        // The stream takes the fence and the will in this order. The will is in no record any more, so it must not wait for a fence that fails.
+        var fencing = stores.Retained.FenceAsync(record);
+        var keeping = PublishOrKeepAsync();
+        await Task.WhenAll(fencing, keeping);
+        return (true, await keeping);
+
+        async Task<bool> PublishOrKeepAsync() => will is not null && await stores.PublishAsync(will, next.Epoch) is { } owed
+            && await stores.Sessions.TryWriteAsync(session.Key, version, next with { Will = owed }) is not null;
     }
 
     private async Task PublishLaterAsync(StoredSession session, TimeSpan delay, Action<Exception> onFailed)

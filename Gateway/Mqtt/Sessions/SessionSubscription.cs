@@ -26,6 +26,9 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>The patterns whose messages come from the log.</summary>
     public string[] LogPatterns => IsHidden ? [] : LogPatternsOf(record, filter);
 
+    /// <summary>Its place in its <see cref="SubscriptionTable"/>, where older ones have lower numbers.</summary>
+    public long Order { get; set; }
+
     /// <summary>Why this connection may not use a subscription of its session; <see cref="ReasonCode.Success"/> if it may.</summary>
     public ReasonCode Refusal { get; init; }
 

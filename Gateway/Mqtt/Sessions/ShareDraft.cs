@@ -11,6 +11,8 @@ internal sealed class ShareDraft
     private readonly MemberList _members;
     private readonly SortedSet<ulong> _returned;
     private readonly Predicate<string> _isReachable;
+    private ulong _kept;
+    private long _passed;
 
     /// <param name="stored">The current version; null if there is none.</param>
     /// <param name="isReachable">Whether a server can be reached. Members at the others get no messages.</param>
@@ -18,6 +20,7 @@ internal sealed class ShareDraft
     {
         var share = stored?.Share ?? new();
         (_members, _returned, Position, _isReachable) = (new(share.Members), [.. share.Returned], stored?.Position ?? 0, isReachable);
+        (_kept, _passed) = (share.Kept, share.Passed);
     }
 
     /// <summary>Every message up to this sequence has been dealt.</summary>
@@ -28,6 +31,9 @@ internal sealed class ShareDraft
 
     /// <summary>Whether members have completed messages, which may be stored later.</summary>
     public bool HasProgress { get; private set; }
+
+    /// <summary>The number of messages that a limit has dropped, although a member that may have them could still come.</summary>
+    public int DroppedCount { get; private set; }
 
     /// <summary>The server of the member that gets the next message; null if no member has room.</summary>
     public string? NextServer => _members.All.FirstOrDefault(member => RoomOf(member) > 0 && _isReachable(member.Server!))?.Server;
@@ -97,6 +103,17 @@ internal sealed class ShareDraft
         }
     }
 
+    /// <summary>Takes a member's <see cref="MemberRecord.Denied"/>, <see cref="MemberRecord.Waits"/> and <see cref="MemberRecord.Sending"/>.</summary>
+    public void Describe(long id, uint denied, bool waits, IReadOnlySet<ulong> sending)
+    {
+        if (_members.Find(id) is { Server: not null } former)
+        {
+            var member = former with { Denied = denied, Waits = waits, Sending = sending.Count == 0 ? [] : Array.FindAll(former.Taken, sending.Contains) };
+            _members.Replace(member);
+            MustBeStored |= member.Sending.Except(former.Sending).Any();
+        }
+    }
+
     /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
     public void Dismiss(long id, bool stays)
     {
@@ -105,11 +122,11 @@ internal sealed class ShareDraft
             return;
         }
 
-        _returned.UnionWith(member.Taken);
+        _returned.UnionWith(member.Taken.Except(member.Sending));
         _members.Remove(id);
         if (stays && member.Window > 0)
         {
-            _members.Add(member with { Server = null, Taken = [], Refused = [] });
+            _members.Add(member with { Server = null, Taken = [], Refused = [], Sending = [], Waits = false });
         }
 
         MustBeStored = true;
@@ -117,18 +134,14 @@ internal sealed class ShareDraft
 
     /// <summary>Deals the returned messages and then new ones to the members in turn, as far as they have room.</summary>
     /// <param name="next">The next messages after <see cref="Position"/>. Those that are not wanted are passed over.</param>
-    public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next)
+    /// <param name="maxWaiting">Most messages that are dealt while an older one is kept, since the log keeps them all with it.</param>
+    public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next, int maxWaiting = int.MaxValue)
     {
         var hands = _members.All.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server))
             .Select(member => new Hand(member, RoomOf(member))).ToList();
-        foreach (var sequence in hands.Count > 0 ? _returned.ToList() : [])
+        if (hands.Count > 0 && _returned.Count > 0)
         {
-            // A message that no connected member may have is dropped, as it is for a session.
-            if (hands.TrueForAll(hand => hand.Refused.Contains(sequence)) || TryGive(hands, sequence))
-            {
-                _returned.Remove(sequence);
-                MustBeStored = true;
-            }
+            LimitKept(DealReturned(hands), MaxOpen / (hands.Count + 1), maxWaiting);
         }
 
         foreach (var (sequence, isWanted) in next)
@@ -139,6 +152,7 @@ internal sealed class ShareDraft
             }
 
             (Position, MustBeStored) = (sequence, true);
+            _passed += _kept > 0 ? 1 : 0;
         }
 
         foreach (var hand in hands)
@@ -158,7 +172,7 @@ internal sealed class ShareDraft
             return new SessionRecord { ClientId = filter, Log = log, Position = Position, Share = new() };
         }
 
-        var share = new ShareRecord { Members = [.. _members.All], Returned = [.. _returned] };
+        var share = new ShareRecord { Members = [.. _members.All], Returned = [.. _returned], Kept = _kept, Passed = _passed };
         if (_members.All.Any(static member => member.Refused.Length > 0))
         {
             var open = share.ListOpen().ToHashSet();
@@ -192,6 +206,41 @@ internal sealed class ShareDraft
         }
 
         return false;
+    }
+
+    /// <summary>Returns the messages that all hands have refused, and that are kept. They are dropped if every member would refuse them for good.</summary>
+    private List<ulong> DealReturned(List<Hand> hands)
+    {
+        var (denials, kept) = (hands.Select(static hand => hand.Member.Denied).ToHashSet(), new List<ulong>());
+        var isAwaited = _members.All.Any(member => member.Window > 0 && (member.Waits || !denials.Contains(member.Denied)));
+        foreach (var sequence in _returned.ToList())
+        {
+            var isRefused = hands.TrueForAll(hand => hand.Refused.Contains(sequence));
+            if (isRefused && isAwaited)
+            {
+                kept.Add(sequence);
+            }
+            else if (isRefused || TryGive(hands, sequence))
+            {
+                _returned.Remove(sequence);
+                MustBeStored = true;
+            }
+        }
+
+        return kept;
+    }
+
+    /// <summary>Drops the oldest of too many kept messages, and all once too many others have passed them.</summary>
+    private void LimitKept(List<ulong> kept, int maxCount, int maxWaiting)
+    {
+        if (kept is [var oldest, ..] && oldest != _kept)
+        {
+            (_kept, _passed) = (oldest, 0);
+        }
+
+        DroppedCount = _passed > maxWaiting ? kept.Count : Math.Max(0, kept.Count - maxCount);
+        _returned.ExceptWith(kept.Take(DroppedCount));
+        MustBeStored |= DroppedCount > 0;
     }
 
     private int RoomOf(MemberRecord member) =>

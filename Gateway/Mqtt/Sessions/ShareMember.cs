@@ -15,6 +15,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <param name="fail">Ends the connection.</param>
 internal sealed class ShareMember(SharedSubscription share, MemberRecord joining, bool isResumed, Action wake, Action<Exception> fail)
 {
+    private static readonly HashSet<ulong> Nothing = [];
+
     private readonly Lock _gate = new();
 
     /// <summary>The messages that the session has yet to read.</summary>
@@ -22,7 +24,10 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
     private readonly HashSet<ulong> _completed = [];
     private readonly HashSet<ulong> _refused = [];
+    private readonly HashSet<ulong> _sending = [];
     private HashSet<ulong> _taken = [];
+    private uint _denied = joining.Denied;
+    private bool _waits;
     private bool _isSubscribed = true;
 
     /// <summary>Null until the connection has ended; then whether the session stays a member.</summary>
@@ -92,14 +97,38 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     }
 
     /// <summary>Gives a message back, for another member.</summary>
-    public void Refuse(ulong sequence)
+    /// <param name="sequence">The message.</param>
+    /// <param name="isForNow">See <see cref="MemberRecord.Waits"/>.</param>
+    public void Refuse(ulong sequence, bool isForNow)
     {
         lock (_gate)
         {
             _refused.Add(sequence);
+            _waits |= isForNow;
         }
 
         share.Wake();
+    }
+
+    /// <summary>Takes a new <see cref="MemberRecord.Denied"/>, which covers all that it has refused if it <paramref name="endsWait"/>.</summary>
+    public void SetDenied(uint denied, bool endsWait)
+    {
+        lock (_gate)
+        {
+            (_denied, _waits) = (denied, _waits && !endsWait);
+        }
+    }
+
+    /// <summary>Stores that messages are about to be sent with QoS 2; false if they are not this member's any more.</summary>
+    public async Task<bool> TryBeginSendingAsync(IEnumerable<ulong> sequences)
+    {
+        lock (_gate)
+        {
+            _sending.UnionWith(sequences);
+        }
+
+        await share.SaveAsync();
+        return !IsOver;
     }
 
     /// <summary>Takes no new messages from the next write of the record on.</summary>
@@ -111,7 +140,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         }
     }
 
-    /// <summary>Gives back, with the next write of the record, all messages that it has not completed.</summary>
+    /// <summary>Gives back, with the next write of the record, all messages that it has not completed. None of these was sent with QoS 2.</summary>
     public void Leave(bool stays)
     {
         lock (_gate)
@@ -131,6 +160,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             }
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
+            draft.Describe(Id, _denied, _waits, _stays is null ? _sending : Nothing);
             if (_stays is { } stays)
             {
                 draft.Dismiss(Id, stays);
@@ -149,6 +179,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             _unread.RemoveWhere(sequence => !taken.Contains(sequence));
             _completed.IntersectWith(taken);
             _refused.IntersectWith(taken);
+            _sending.IntersectWith(taken);
             (_taken, _hasUnread, HasJoined, _isOver) = (taken, _unread.Count > 0, true, stored?.Server is null);
             isExpelled = _isOver && _isSubscribed && _stays is null && !IsRefused;
         }

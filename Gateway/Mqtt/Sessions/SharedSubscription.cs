@@ -37,6 +37,7 @@ internal sealed partial class SharedSubscription : ILogReader
 
     private TaskCompletionSource? _turnEnded;
     private bool _hasWritten;
+    private bool _hasDropped;
     private StoredSession _stored;
 
     /// <summary>Set by any thread, and reset by the update that acts on it.</summary>
@@ -276,8 +277,9 @@ internal sealed partial class SharedSubscription : ILogReader
         {
             // A scan for a filter that begins with a wildcard also finds the topics with "$", which MQTT keeps from it.
             var skipsDollar = SubjectRules.BeginsWithWildcard(Encoding.UTF8.GetBytes(_patterns[0]));
-            draft.Deal((await ReadUndealtAsync(draft)).Select(message =>
-                (message.Sequence, !(skipsDollar && message.Subject.StartsWith('$')) && !ServedGroups.HasEither(message.Headers, _name, _group))));
+            var undealt = (await ReadUndealtAsync(draft)).Select(message =>
+                (message.Sequence, !(skipsDollar && message.Subject.StartsWith('$')) && !ServedGroups.HasEither(message.Headers, _name, _group)));
+            draft.Deal(undealt, _all.MaxWaiting);
         }
 
         if (!draft.MustBeStored && !(isDue && draft.HasProgress))
@@ -292,7 +294,22 @@ internal sealed partial class SharedSubscription : ILogReader
         }
 
         Keep(new StoredSession(Key, version, record));
+        if (draft.DroppedCount > 0)
+        {
+            CountDrop();
+        }
+
         return _hasWritten = true;
+    }
+
+    private void CountDrop()
+    {
+        _stores.Account.Counts.Count(_stores.Account.Name, "mqtt.withheld");
+        if (!_hasDropped)
+        {
+            _hasDropped = true;
+            LogDropped(_logger, GoQuote.Quote(Encoding.UTF8.GetBytes(_filter)), _stores.Account.Name);
+        }
     }
 
     private async Task<StoredMessage[]> ReadUndealtAsync(ShareDraft draft)
@@ -324,4 +341,7 @@ internal sealed partial class SharedSubscription : ILogReader
 
     [LoggerMessage(3450, LogLevel.Warning, "A shared MQTT subscription in account {Account} cannot be served, retrying: {Reason}")]
     private static partial void LogNotUpdated(ILogger logger, string account, string reason);
+
+    [LoggerMessage(3451, LogLevel.Warning, "Shared MQTT subscription {Filter} in account {Account} drops messages that no connected member may have")]
+    private static partial void LogDropped(ILogger logger, string filter, string account);
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -9,7 +10,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// The shared subscriptions of an account that have members at this server, and the notices by which servers tell each other of their changes. A notice
 /// only saves time, so it may be lost. Any thread.
 /// </summary>
-internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners owners, ILogger logger) : IInternalSubscriber
+internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners owners, CurrentSettings settings, ILogger logger) : IInternalSubscriber
 {
     private const string Prefix = "$MQTT.server.shares.";
 
@@ -23,6 +24,8 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     public string Subject => $"{Prefix}{Server}.>";
 
     public string Server => owners.Server;
+
+    public int MaxWaiting => settings.Options.Mqtt.MaxWaiting;
 
     public bool IsReachable(string server) => server == Server || owners.IsReachable(server);
 

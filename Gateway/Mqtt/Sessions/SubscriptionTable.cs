@@ -14,7 +14,9 @@ internal sealed class SubscriptionTable
     private readonly Dictionary<string, int> _uses = new(StringComparer.Ordinal);
 
     private List<string> _changedPatterns = [];
+    private List<(SessionSubscription Subscription, bool IsAdded)> _changes = [];
     private int _noLocalCount;
+    private long _lastOrder;
 
     public int Count => _all.Count;
 
@@ -33,7 +35,9 @@ internal sealed class SubscriptionTable
     /// <summary>Adds a subscription, or puts it in the place of the one with its filter.</summary>
     public void Set(SessionSubscription subscription)
     {
-        if (Find(subscription.Record.Filter) is { } former)
+        var former = Find(subscription.Record.Filter);
+        subscription.Order = former?.Order ?? ++_lastOrder;
+        if (former is not null)
         {
             Tally(former, -1);
         }
@@ -48,6 +52,13 @@ internal sealed class SubscriptionTable
         Tally(subscription, -1);
     }
 
+    /// <summary>The subscriptions that were added and removed since the last call, in that order.</summary>
+    public List<(SessionSubscription Subscription, bool IsAdded)> TakeChanges()
+    {
+        (var changes, _changes) = (_changes, []);
+        return changes;
+    }
+
     /// <summary>The patterns of the log that may have begun or ended since the last call.</summary>
     public (string[] Begun, string[] Ended) TakePatternChanges()
     {
@@ -58,6 +69,7 @@ internal sealed class SubscriptionTable
     private void Tally(SessionSubscription subscription, int sign)
     {
         var record = subscription.Record;
+        _changes.Add((subscription, sign > 0));
         Levels += sign * (record.Filter.AsSpan().Count('/') + 1);
         Bytes += sign * Encoding.UTF8.GetByteCount(record.Filter);
         _noLocalCount += record.NoLocal ? sign : 0;

@@ -134,6 +134,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var longest = settings.Options.Mqtt.MaxSessionExpiry is { Ticks: > 0 } limit ? (uint?)Math.Min(uint.MaxValue, Math.Ceiling(limit.TotalSeconds)) : null;
         var reachable = new Dictionary<string, bool>(StringComparer.Ordinal);
         List<Func<Task>> work = [];
+        List<StoredSession> owing = [];
         foreach (var (key, entry) in _sessions)
         {
             if (entry.Session.Record is { Share.Members.Length: > 0 } share)
@@ -149,6 +150,18 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 if (entry.LostCount >= LostSweeps)
                 {
                     work.Add(() => EndLostAsync(entry));
+                }
+            }
+            else if (entry.Session.Record is { Will.Owed: not null } record)
+            {
+                if (record.Subscriptions.Length > 0 && (entry.End <= now || entry.Left + (1000L * longest) <= now))
+                {
+                    // The session ends without its will, which may wait for the very room that the session's messages take.
+                    work.Add(() => AbandonAsync(entry.Session, (record with { Expiry = 0 }).Leave(now)));
+                }
+                else
+                {
+                    owing.Add(entry.Session);
                 }
             }
             else if (entry.Session.Record?.WillDue <= now)
@@ -169,7 +182,15 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             }
         }
 
-        AwayCount = away;
+        AwayCount = away + owing.Count;
+
+        // Each try writes a session twice, so one will shows whether there is room. One that fails gets a new version, and the next sweep tries another.
+        owing.Sort(static (one, other) => one.Version.CompareTo(other.Version));
+        if (owing.Count > 0 && await owners.PublishWillAsync(owing[0]))
+        {
+            owing[1..].ForEach(session => work.Add(() => owners.PublishWillAsync(session)));
+        }
+
         foreach (var page in work.Chunk(PageLength))
         {
             await Task.WhenAll(page.Select(static start => start()));

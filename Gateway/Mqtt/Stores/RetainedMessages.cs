@@ -53,6 +53,12 @@ internal sealed class RetainedMessages(MqttStream stream)
         }
     }
 
+    /// <summary>The headers with which a message is stored only in place of a certain one.</summary>
+    public static string InPlaceOf(ulong sequence) => string.Create(CultureInfo.InvariantCulture, $"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n");
+
+    /// <inheritdoc cref="MqttStream.HasRefused"/>
+    public bool HasRefused(RefusedPublish refused) => stream.HasRefused(refused);
+
     /// <summary>Whether a message was refused because its connection has been replaced.</summary>
     public bool IsFenced(RefusedPublish refused) => stream.HasRefused(refused) && refused.Verdict.Reason == PublishRefusal.WrongLastSequence;
 
@@ -71,8 +77,8 @@ internal sealed class RetainedMessages(MqttStream stream)
         stream.Add(sender ?? stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
     }
 
-    /// <summary>Completes when the stream has answered all that was added for the server.</summary>
-    public Task WhenAnsweredAsync() => stream.Server.WhenPublishesCompletedAsync();
+    /// <summary>The sequence of a subject's message; 0 if it has none.</summary>
+    public async Task<ulong> ReadSequenceAsync(string subject) => (await stream.ReadAsync(new MessageQuery(Subject: Prefix + subject)))?.Sequence ?? 0;
 
     /// <summary>Reads a page of the messages that match the patterns, with the sequence after which the next page begins; null after the last.</summary>
     public async Task<(StoredMessage[] Messages, ulong? Next)> ReadAsync(string[] patterns, ulong after)

@@ -50,6 +50,12 @@ internal sealed record SessionRecord
     /// <summary>The messages of QoS 2 of a client of version 5 that are in doubt or were refused, by their packet ids.</summary>
     public Dictionary<ushort, AttemptRecord>? Attempts { get; init; }
 
+    /// <summary>The patterns that every connection of the session was denied; null for none. Their messages are not kept for it.</summary>
+    public string[]? Denied { get; init; }
+
+    /// <summary>The messages that have passed since another denial first withheld one.</summary>
+    public long Passed { get; init; }
+
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
 
@@ -120,6 +126,9 @@ internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Q
 
     /// <summary>Whether a message of the log was sent with the retain flag. The subscription that asked for this may have ended before a repetition.</summary>
     public bool ShowsRetain { get; init; }
+
+    /// <summary>Whether a denial has withheld it before it was ever sent.</summary>
+    public bool IsUnsent { get; init; }
 }
 
 /// <summary>A client's message of QoS 2 that some streams may have stored, and that may come again.</summary>
@@ -132,7 +141,17 @@ internal readonly record struct AttemptRecord(long Id, uint Checksum);
 /// <param name="Headers">Its headers, which have its QoS and say whether it is retained.</param>
 /// <param name="Payload">Its payload.</param>
 /// <param name="Delay">Seconds for which the client may come back before it is published.</param>
-internal sealed record WillRecord(string Subject, byte[] Headers, byte[] Payload, uint Delay);
+internal sealed record WillRecord(string Subject, byte[] Headers, byte[] Payload, uint Delay)
+{
+    /// <summary>Set once it has been published, while a store lacks the room for it.</summary>
+    public OwedCopies? Owed { get; init; }
+}
+
+/// <summary>The copies of a will that are yet to be stored.</summary>
+/// <param name="ToLog">Whether the log lacks it.</param>
+/// <param name="ToRetain">Whether the retained messages lack it.</param>
+/// <param name="Retained">For a retained will, the sequence of its topic's value at that time; 0 for none. A later value makes the will outdated.</param>
+internal sealed record OwedCopies(bool ToLog, bool ToRetain, ulong Retained);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
 [JsonSerializable(typeof(SessionRecord))]

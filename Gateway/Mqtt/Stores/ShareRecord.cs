@@ -12,13 +12,20 @@ internal sealed record ShareRecord
     /// <summary>The sequences that members have given back, in ascending order.</summary>
     public ulong[] Returned { get; init => field = value ?? []; } = [];
 
+    /// <summary>The oldest of these that was kept although all connected members had refused it; 0 for none.</summary>
+    public ulong Kept { get; init; }
+
+    /// <summary>The messages that have been dealt since then.</summary>
+    public long Passed { get; init; }
+
     /// <summary>The sequences that no member has completed.</summary>
     public IEnumerable<ulong> ListOpen() => Members.SelectMany(static member => member.Taken).Concat(Returned);
 
     /// <summary>Forgets the messages beyond a sequence.</summary>
     public ShareRecord UpTo(ulong last) => new()
     {
-        Members = Array.ConvertAll(Members, member => member with { Taken = Cut(member.Taken, last), Refused = Cut(member.Refused, last) }),
+        Members = Array.ConvertAll(
+            Members, member => member with { Taken = Cut(member.Taken, last), Refused = Cut(member.Refused, last), Sending = Cut(member.Sending, last) }),
         Returned = Cut(Returned, last),
     };
 
@@ -48,4 +55,13 @@ internal sealed record MemberRecord
 
     /// <summary>The sequences that it has given back because its user may not have them.</summary>
     public ulong[] Refused { get; init => field = value ?? []; } = [];
+
+    /// <summary>Whether it has refused some for a denial that is new to its session, and so may get the right back.</summary>
+    public bool Waits { get; init; }
+
+    /// <summary>The checksum of its session's <see cref="SessionRecord.Denied"/>. Members with the same one refuse the same messages for good.</summary>
+    public uint Denied { get; init; }
+
+    /// <summary>The taken sequences that it may have sent with QoS 2. They go to no other member if its server is lost.</summary>
+    public ulong[] Sending { get; init => field = value ?? []; } = [];
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Protocol;
 using Bayou.Records;
 
@@ -29,15 +30,13 @@ internal sealed record TopicFilter(string[] Patterns, string? Group)
             (group, filter) = (Translate(name).Replace("//", ".", StringComparison.Ordinal), rest);
         }
 
-        var levels = filter.Split('/');
-        if (filter.Length == 0 || levels.AsSpan(..^1).Contains("#")
-            || Array.Exists(levels, static level => level.Length > 1 && level.AsSpan().ContainsAny('+', '#')))
+        if (!PacketReader.IsFilter(filter))
         {
             return null;
         }
 
         var pattern = Translate(filter);
-        return new TopicFilter(levels is [_, .., "#"] ? [pattern, pattern[..^2]] : [pattern], group);
+        return new TopicFilter(filter is [.., '/', '#'] ? [pattern, pattern[..^2]] : [pattern], group);
     }
 
     /// <summary>Whether MQTT keeps a subject from a pattern that matches it: a wildcard at the beginning does not stand for a level with <c>$</c>.</summary>

@@ -66,8 +66,18 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             await World.WaitAsync(0.1);
             var from = World.Now;
             _restricted.ForEach(device => device.Subscriptions.MayBeRefused = isTypo);
-            allowed.Clear();
-            allowed.Add($"{Root}s.>");
+            var denied = _permissions.Block(right).List("deny");
+            if (isTypo && Random.Chance(0.5))
+            {
+                // This denial is narrower than any filter, so the subscriptions stay.
+                denied.Add($"{Root}.command.0");
+            }
+            else
+            {
+                allowed.Clear();
+                allowed.Add($"{Root}s.>");
+            }
+
             if (!isTypo)
             {
                 allowed.Add($"{Root}.>");
@@ -77,6 +87,7 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             await World.WaitAsync(length, World.StormEnded);
             allowed.Clear();
             allowed.Add($"{Root}.>");
+            denied.RemoveRange(1, denied.Count - 1);
             await Task.WhenAll(Fleet.Site.Processes.ToList().Select(ReloadAsync));
             await World.WaitAsync(0.5);
             Tell($"has put the permission to {right} back");

@@ -75,7 +75,7 @@ public sealed class MqttSharesWorkload(World world) : MqttWorkload(world)
             // The first member lasts and never unsubscribes, so the shared subscription never ends.
             var isClean = group.Inbox.Devices.Count > 0 && Random.Chance(0.3);
             var member = AddDevice("member", isClean ? 0 : Random.Pick<uint>(Post.LongExpiry, MqttHello.Forever, MqttHello.Forever), inbox: group.Inbox);
-            (member.Publishes, member.SubscribesAgain) = (false, Random.Chance(0.5));
+            (member.Publishes, member.SubscribesAgain, member.Client.Lingers) = (false, Random.Chance(0.5), isClean);
             member.Subscriptions.Add(group.Filter);
         }
     }

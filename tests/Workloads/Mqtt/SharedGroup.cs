@@ -58,9 +58,13 @@ internal sealed class SharedGroup(Fleet fleet, MqttFilter filter)
     public void Forgive()
     {
         var ends = Inbox.Devices.Where(static member => !member.IsLasting).SelectMany(static member => member.Line.Connections).ToList();
-        Inbox.Excuse(
-            "the session of a member has ended", post => Math.Min(post.Sent.Qos, filter.Qos) == 2 && ends.Exists(one => one.EndedAt >= post.Message.SentAt));
+        Inbox.Excuse("the session of a member has ended", post => Math.Min(post.Sent.Qos, filter.Qos) == 2 && ends.Exists(one => MayHaveBeenSent(post, one)));
     }
+
+    /// <summary>Whether a message may have been written to a connection that has ended. After a goodbye without faults, its client has seen all such.</summary>
+    private bool MayHaveBeenSent(Post post, MqttConnection connection) => connection.EndedAt + TimeOnTheWay is { } end && end >= post.Message.SentAt
+        && (connection.Unheeded is not { } unheeded || !fleet.WasSteady(fleet.Site, connection.OpenedAt, end)
+            || unheeded.Exists(payload => fleet.Find(payload) == post));
 
     /// <summary>
     /// The connection on which the plain subscription has got a message; null if it has not, or the connection may have ended right behind it. Servers pass a

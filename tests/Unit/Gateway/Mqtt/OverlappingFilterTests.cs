@@ -18,13 +18,38 @@ public sealed class OverlappingFilterTests
         Assert.True(many < 2 * few, $"{many} bytes for each of many subscriptions, and {few} for each of a few");
     }
 
+    [Fact]
+    public void SubscriptionsThatDoNotMatch_AreNotLookedAt()
+    {
+        var table = new SubscriptionTable();
+        var index = IndexOf(table, Enumerable.Range(0, 1000).Select(static number => $"home/{number}").Prepend("home/#").Prepend("+/7"));
+        Assert.Equal(["+/7", "home/#", "home/7"], index.FindCandidates("home.7"u8).ToArray().Select(static one => one.Record.Filter));
+
+        table.Remove(table.Find("home/#")!);
+        table.Set(Subscription("+/7", identifier: 9));
+        index.Change(table.ToArray(), table.TakeChanges());
+        Assert.Equal([table.Find("+/7")!, table.Find("home/7")!], index.FindCandidates("home.7"u8).ToArray());
+    }
+
+    private static SessionSubscription Subscription(string filter, int identifier) =>
+        new(new SubscriptionRecord { Filter = filter, Qos = 1, Identifier = identifier }, TopicFilter.Parse(filter)!);
+
+    private static SubscriptionIndex IndexOf(SubscriptionTable table, IEnumerable<string> filters)
+    {
+        foreach (var (number, filter) in filters.Index())
+        {
+            table.Set(Subscription(filter, number + 1));
+        }
+
+        var index = new SubscriptionIndex();
+        index.Change(table.ToArray(), table.TakeChanges());
+        return index;
+    }
+
     private static long BytesForEach(int count)
     {
-        var subscriptions = Enumerable.Range(0, count).Select(static number =>
-        {
-            var filter = string.Join('/', Enumerable.Range(0, Levels).Select(level => (number & (1 << level)) == 0 ? "a" : "+"));
-            return new SessionSubscription(new SubscriptionRecord { Filter = filter, Qos = 1, Identifier = number + 1 }, TopicFilter.Parse(filter)!);
-        }).ToArray();
+        var subscriptions = IndexOf(new(), Enumerable.Range(0, count)
+            .Select(static number => string.Join('/', Enumerable.Range(0, Levels).Select(level => (number & (1 << level)) == 0 ? "a" : "+"))));
         var message = new StoredMessage(1, 0, string.Join('.', Enumerable.Repeat("a", Levels)), [], []);
 
         var before = GC.GetAllocatedBytesForCurrentThread();

@@ -56,6 +56,44 @@ public sealed class ShareDraftTests
         Assert.Equal((ulong)position, draft.Position);
     }
 
+    [Theory]
+    [InlineData(0u, false, true)]
+    [InlineData(7u, true, true)]
+    [InlineData(7u, false, false)]
+    public void RefusedMessage_IsKept_WhileAMemberMayYetHaveIt(uint deniedToAbsent, bool waits, bool isKept)
+    {
+        var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = [4] }, Member(2, "b", epoch: 1) with { Server = null, Denied = deniedToAbsent });
+        draft.Settle(1, Nothing, new HashSet<ulong> { 4 }, isSubscribed: true);
+        draft.Describe(1, denied: 7, waits, Nothing);
+        draft.Deal([]);
+        Assert.Equal((isKept, 0), (draft.ToRecord("$share/g/t", log: 1).Share!.Returned is [4], draft.DroppedCount));
+    }
+
+    [Theory]
+    [InlineData(1, 3, 0)]
+    [InlineData(1, 2, 1)]
+    [InlineData(8200, 3, 8)]
+    public void KeptMessages_AreLimitedInNumber_AndByThoseThatPassThem(int count, int maxWaiting, int dropped)
+    {
+        ulong[] taken = [.. Enumerable.Range(1, count).Select(static number => (ulong)number)];
+        var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = taken, Waits = true });
+        draft.Settle(1, Nothing, taken.ToHashSet(), isSubscribed: true);
+        draft.Deal([(9001, true), (9002, true), (9003, true)], maxWaiting);
+        draft = new ShareDraft(draft.ToRecord("$share/g/t", log: 1), static _ => true);
+        draft.Deal([], maxWaiting);
+        Assert.Equal(taken[dropped..], draft.ToRecord("$share/g/t", log: 1).Share!.Returned);
+    }
+
+    [Fact]
+    public void MessageThatALostMemberMayHaveSentWithQos2_GoesToNoOther()
+    {
+        var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = [3, 4] }, Member(2, "b", epoch: 1));
+        draft.Describe(1, denied: 0, waits: false, new HashSet<ulong> { 3 });
+        Assert.True(draft.MustBeStored);
+        draft.Dismiss(1, stays: false);
+        Assert.Equal([4ul], draft.ToRecord("$share/g/t", log: 1).Share!.Returned);
+    }
+
     private static MemberRecord Member(long id, string session, ulong epoch) => new() { Id = id, Session = session, Epoch = epoch, Server = "S", Window = 8 };
 
     private static ShareDraft DraftOf(params MemberRecord[] members) =>

@@ -39,6 +39,9 @@ public sealed class MqttClient(World world, string name)
     /// <summary>The messages of QoS 1 and 2 that are not complete, oldest first.</summary>
     public IReadOnlyCollection<Publication> Open => _open.Values;
 
+    /// <summary>Whether it reads on after a goodbye until the server closes, to note the messages that were on their way.</summary>
+    public bool Lingers { get; set; }
+
     public bool IsHoldingAcks { get; private set; }
 
     /// <summary>Opens a socket and sends CONNECT; null if there is no socket.</summary>

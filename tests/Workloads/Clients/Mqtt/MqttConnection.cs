@@ -40,6 +40,9 @@ public sealed class MqttConnection
     /// <summary>Whether the client has held an acknowledgement back, behind which the server may keep other messages.</summary>
     public bool WasSlow { get; internal set; }
 
+    /// <summary>The payloads that have come behind its goodbye; null unless it has <see cref="MqttClient.Lingers">lingered</see>.</summary>
+    public List<byte[]>? Unheeded { get; private set; }
+
     /// <summary>Whether the socket is open, as it may still be after the client has <see cref="Ending.Forsaken">forsaken</see> it.</summary>
     public bool IsSocketOpen => _wire.IsOpen;
 
@@ -67,6 +70,10 @@ public sealed class MqttConnection
         if (ending is Ending.Crash or Ending.ByServer)
         {
             _wire.Reset();
+        }
+        else if (ending is Ending.Goodbye or Ending.GoodbyeWithWill && _client.Lingers)
+        {
+            Unheeded = [];
         }
         else if (ending != Ending.Forsaken)
         {
@@ -132,7 +139,10 @@ public sealed class MqttConnection
         if (!_isPinged)
         {
             _isPinged = true;
-            Write(PacketKind.PingReq, new PacketBuilder(), flags: 0);
+            if (Unheeded is null)
+            {
+                Write(PacketKind.PingReq, new PacketBuilder(), flags: 0);
+            }
         }
         else if (EndedAt is null)
         {
@@ -155,6 +165,10 @@ public sealed class MqttConnection
             if (EndedAt is null)
             {
                 OnPacket((PacketKind)(first >> 4), first & 15, new PacketReader([.. rest.Slice(digits, length)]));
+            }
+            else if (Unheeded is not null && (PacketKind)(first >> 4) == PacketKind.Publish)
+            {
+                Unheeded.Add(ReadPublish(first & 15, new PacketReader([.. rest.Slice(digits, length)])).Message.Payload);
             }
         }
 
@@ -213,6 +227,13 @@ public sealed class MqttConnection
 
     private void OnPublish(int flags, PacketReader body)
     {
+        var (message, id) = ReadPublish(flags, body);
+        World.Story.Spoken?.Invoke(Story.Line(World.Now, _client.Name, $"gets {PacketKind.Publish} {id} {message}"));
+        _client.OnPublish(this, message, id);
+    }
+
+    private (MqttMessage Message, int Id) ReadPublish(int flags, PacketReader body)
+    {
         var (qos, topic) = ((flags >> 1) & 3, body.Text());
         var id = (int)body.Number(qos > 0 ? 2 : 0);
         var properties = Hello.IsVersion5 ? body.Properties() : [];
@@ -221,9 +242,7 @@ public sealed class MqttConnection
             topic = topic.Length > 0 ? _receivedAliases[alias.Number] = topic : _receivedAliases[alias.Number];
         }
 
-        var message = new MqttMessage(topic, body.Rest(), qos, (flags & 1) != 0) { Properties = properties, IsDuplicate = (flags & 8) != 0 };
-        World.Story.Spoken?.Invoke(Story.Line(World.Now, _client.Name, $"gets {PacketKind.Publish} {id} {message}"));
-        _client.OnPublish(this, message, id);
+        return (new MqttMessage(topic, body.Rest(), qos, (flags & 1) != 0) { Properties = properties, IsDuplicate = (flags & 8) != 0 }, id);
     }
 }
 

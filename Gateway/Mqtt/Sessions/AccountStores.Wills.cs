@@ -1,0 +1,80 @@
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>Publishes wills. No client is there to send one again, so the copies that find no room are handed back for the session to keep.</summary>
+internal sealed partial class AccountStores
+{
+    /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
+    /// <param name="will">The will, or the copies that are owed of one.</param>
+    /// <param name="epoch">The epoch in the stored session. The will is not retained if a later connection has fenced that.</param>
+    /// <returns>The will with the copies that are still owed; null for none.</returns>
+    public async Task<WillRecord?> PublishAsync(WillRecord will, long epoch)
+    {
+        var retains = MqttHeaders.IsRetained(will.Headers);
+        if (will.Owed is { } owed && retains && await Retained.ReadSequenceAsync(will.Subject) != owed.Retained)
+        {
+            return null;
+        }
+
+        var copies = Send(will, retains, epoch);
+        await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
+        var refused = copies.Sender.Refusals!.TakeAll() ?? [];
+        var waiting = refused.FindAll(static one => one.CanWait);
+
+        // An older server would take the owed copies for a will, and publish it again.
+        if (waiting.Count == 0 || refused.Exists(Retained.IsFenced) || !Formats.AllKnowFences())
+        {
+            return null;
+        }
+
+        var current = retains ? await Retained.ReadSequenceAsync(copies.Subject) : 0;
+        return will with
+        {
+            Subject = copies.Subject,
+            Headers = copies.Headers,
+            Owed = new OwedCopies(waiting.Exists(Log.Stream.HasRefused), waiting.Exists(Retained.HasRefused), current),
+        };
+    }
+
+    private WillCopies Send(WillRecord will, bool retains, long epoch)
+    {
+        var copies = new WillCopies { Subject = will.Subject, Headers = will.Headers };
+        var message = new PublishedMessage { Subject = Encoding.UTF8.GetBytes(will.Subject), Headers = will.Headers, Payload = will.Payload };
+        if (will.Owed is null)
+        {
+            var dispatcher = Account.Router.CreateDispatcher(isOfClient: true);
+            Publish(dispatcher, message, retains, fence: RetainedMessages.FenceOf(epoch), will: copies);
+            dispatcher.Flush();
+        }
+
+        if (will.Owed is { ToRetain: true } owed)
+        {
+            Retained.Add(copies.Sender, message.Subject, message, RetainedMessages.InPlaceOf(owed.Retained));
+        }
+
+        if (will.Owed is { ToLog: true })
+        {
+            AddToLog(copies.Sender, message.Subject, message, id: []);
+        }
+
+        SendTouched(copies.Sender);
+        return copies;
+    }
+
+    /// <summary>The copies of a will on their way to the stores.</summary>
+    internal sealed class WillCopies
+    {
+        public StreamingConnection Sender { get; } = new() { Refusals = new RefusalNotes { Ticket = 0 } };
+
+        /// <summary>The subject that the account's mappings have given it.</summary>
+        public required string Subject { get; set; }
+
+        /// <summary>Its headers in the log, which name the queue groups that have got it.</summary>
+        public required byte[] Headers { get; set; }
+    }
+}

@@ -1,0 +1,155 @@
+using Bayou.TestKit;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A permission that refuses single topics deletes nothing that waits for another user, or for the permission to come back.</summary>
+public sealed class DenialTests(SharedServer server)
+{
+    private static readonly (string, string) Sensor = ("sensor", "s");
+
+    private readonly string _name = UniqueName.Next("name");
+
+    private string Secret => $"open/{_name}/secret";
+
+    private string News => $"open/{_name}/news";
+
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task Another_user_with_the_same_client_id_leaves_the_topics_that_it_is_denied(int qos)
+    {
+        var hello = await SubscribeAndLeaveAsync(Hello.Lasting(), $"open/{_name}/#", qos);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(Secret, "waiting", qos);
+        using var sensor = await ConnectAsync(server.Port, hello with { Login = Sensor });
+        await publisher.PublishAsync(Secret, "meanwhile", qos);
+        await publisher.PublishAsync(News, "allowed");
+        Assert.Equal("allowed", await sensor.TakeAsync());
+        await sensor.DisconnectAsync();
+
+        await publisher.PublishAsync(Secret, "new", qos);
+        using var back = await ConnectAsync(server.Port, hello);
+        foreach (var payload in (string[])["waiting", "meanwhile", "new"])
+        {
+            var message = await back.ReceiveAsync();
+            Assert.Equal((payload, qos, false), (message.Payload, message.Qos, message.IsDuplicate));
+        }
+    }
+
+    [Fact]
+    public async Task A_denial_that_the_session_has_always_had_keeps_nothing()
+    {
+        var hello = await SubscribeAndLeaveAsync(Hello.Lasting() with { Login = Sensor }, $"open/{_name}/#");
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(Secret, "denied");
+        await publisher.PublishAsync(News, "allowed");
+        using var sensor = await ConnectAsync(server.Port, hello);
+        Assert.Equal("allowed", await sensor.TakeAsync());
+        await sensor.DisconnectAsync();
+
+        await publisher.PublishAsync(Secret, "new");
+        using var trusted = await ConnectAsync(server.Port, hello with { Login = null });
+        Assert.Equal("new", await trusted.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_hidden_shared_subscription_keeps_its_open_deliveries_of_qos_2()
+    {
+        var hello = Hello.Lasting();
+        using var owner = await ConnectAsync(await server.GetPortAsync(), hello);
+        await owner.SubscribeAsync([($"$share/g/closed/{_name}", 2), (News, 1)]);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync($"closed/{_name}", "job", qos: 2);
+        await owner.ReceiveAsync();
+        await owner.DisconnectAsync();
+        using var sensor = await ConnectAsync(server.Port, hello with { Login = Sensor });
+        await publisher.PublishAsync(News, "allowed");
+        Assert.Equal("allowed", await sensor.TakeAsync());
+        await sensor.DisconnectAsync();
+
+        await publisher.PublishAsync(News, "new");
+        using var back = await ConnectAsync(server.Port, hello);
+        Assert.Equal("job", await back.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_restricted_member_leaves_messages_to_one_that_is_away()
+    {
+        var filter = $"$share/g/open/{_name}/+";
+        var hello = await SubscribeAndLeaveAsync(Hello.Lasting(), filter);
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(Secret, "waiting");
+        using var sensor = await ConnectAsync(server.Port, new Hello { Login = Sensor });
+        await sensor.SubscribeAsync(filter, 1);
+        foreach (var payload in (string[])["first", "second"])
+        {
+            await publisher.PublishAsync(News, payload);
+            Assert.Equal(payload, await sensor.TakeAsync());
+        }
+
+        await sensor.DisconnectAsync();
+        await publisher.PublishAsync(News, "new");
+        using var back = await ConnectAsync(server.Port, hello);
+        Assert.Equal("waiting", await back.TakeAsync());
+    }
+
+    [Theory, InlineData("#"), InlineData("$share/g/#")]
+    public async Task A_new_denial_withholds_messages_until_it_ends_or_max_waiting_others_have_passed(string filter)
+    {
+        await using var own = new MqttServer
+        {
+            MoreMqtt = "max_waiting: 10",
+            More = "no_auth_user: device, authorization { users: [ { user: device, permissions { subscribe { deny: \"typo\" } } } ] }",
+        };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync(filter, 1);
+        using var publisher = await ConnectAsync(own.Port);
+        await ReloadAsync("typo", "valve");
+        await publisher.PublishAsync("valve", "withheld");
+        await PassAsync(first, count: 2);
+        await ReloadAsync("valve", "typo");
+        await publisher.PublishAsync("other", "after the reload");
+        Assert.Equal(0x98, await first.ExpectEndAsync());
+        using var second = await ConnectAsync(own.Port, hello);
+        Assert.Equal(("withheld", "after the reload"), (await second.TakeAsync(), await second.TakeAsync()));
+
+        await ReloadAsync("typo", "valve");
+        await publisher.PublishAsync("valve", "dropped");
+        await PassAsync(second, count: 15);
+        await publisher.PublishAsync("valve", "denied for good");
+        await PassAsync(second, count: 2);
+        await ReloadAsync("valve", "typo");
+        await publisher.PublishAsync("valve", "new");
+        Assert.Equal("new", await second.TakeAsync());
+
+        async Task PassAsync(Wire device, int count)
+        {
+            for (var number = 0; number < count; number++)
+            {
+                await publisher.PublishAsync("other", "passes");
+                Assert.Equal("passes", await device.TakeAsync());
+            }
+
+            await device.PingAsync();
+        }
+
+        async Task ReloadAsync(string former, string denied)
+        {
+            var process = await own.GetAsync();
+            var text = await File.ReadAllTextAsync(process.Launch.Flags[1]);
+            await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace($"\"{former}\"", $"\"{denied}\"", StringComparison.Ordinal));
+            var reloaded = process.WaitForNewLogAsync("Reloaded server configuration");
+            process.Reload();
+            await reloaded;
+        }
+    }
+
+    private async Task<Hello> SubscribeAndLeaveAsync(Hello hello, string filter, int qos = 1)
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), hello);
+        await client.SubscribeAsync(filter, qos);
+        await client.DisconnectAsync();
+        return hello;
+    }
+}

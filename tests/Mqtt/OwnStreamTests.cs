@@ -1,0 +1,80 @@
+using System.Security.Cryptography;
+using System.Text;
+using Bayou.TestKit;
+using NATS.Client.JetStream;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>The streams of MQTT are full, or hold what is no session.</summary>
+public sealed class OwnStreamTests(SharedServer server)
+{
+    [Fact]
+    public async Task A_will_that_finds_no_room_is_stored_later_unless_its_topic_has_a_newer_value()
+    {
+        var hello = new Hello { Login = ("wills", "w") };
+        using var watcher = await ConnectAsync(await server.GetPortAsync(), hello);
+        await watcher.SubscribeAsync("state/+", 1);
+        using var other = await ConnectAsync(server.Port, hello with { Id = "other" });
+        await other.SubscribeAsync("$MQTT/events/disconnected");
+        await using var nats = await server.ConnectNatsAsync("wills:w@");
+        var (log, retained) = (await FindAsync(nats, "$MQTT_log"), await FindAsync(nats, "$MQTT_rmsgs"));
+        await LimitAsync(log, maxBytes: 1);
+        await BreakAsync("replaced");
+        await other.PublishAsync("state/replaced", "newer", qos: 0, retain: true);
+        Assert.Equal("newer", await watcher.TakeAsync());
+        await LimitAsync(retained, maxBytes: 1);
+        await BreakAsync("plug");
+
+        await LimitAsync(retained, maxBytes: -1);
+        await LimitAsync(log, maxBytes: -1);
+        var will = await watcher.ReceiveAsync();
+        Assert.Equal(("state/plug", "gone", 1), (will.Topic, will.Payload, will.Qos));
+        await Eventually.HoldsAsync(async () => (await nats.RequestAsync<string>("$JS.API.DIRECT.GET.$MQTT_rmsgs.$MQTT.rmsgs.state.plug")).Data == "gone");
+        await other.PublishAsync("state/end", "no further will");
+        Assert.Equal("no further will", await watcher.TakeAsync());
+
+        async Task BreakAsync(string id)
+        {
+            (await ConnectAsync(server.Port, hello with { Id = id, WillTopic = $"state/{id}", WillQos = 1, IsWillRetained = true })).Dispose();
+            await other.TakeAsync();
+        }
+
+        static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
+            await stream.UpdateAsync(stream.Info.Config with { MaxBytes = maxBytes, Discard = StreamConfigDiscard.New });
+    }
+
+    [Fact]
+    public async Task An_unreadable_session_harms_no_other_and_its_client_begins_a_new_one()
+    {
+        var (victim, topic) = (Hello.Lasting() with { Login = ("broken", "b") }, UniqueName.Next("topic"));
+        using var bystander = await ConnectAsync(await server.GetPortAsync(), victim with { Id = topic });
+        await bystander.SubscribeAsync(topic, 1);
+        await using var nats = await server.ConnectNatsAsync("broken:b@");
+        var sessions = await FindAsync(nats, "$MQTT_sessions");
+        await sessions.UpdateAsync(sessions.Info.Config with { Subjects = ["session.*"] });
+        string[] records = ["a dead letter", "null", """{"client_id":"a","subscriptions":[null]}"""];
+        foreach (var record in records)
+        {
+            var key = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(record)).AsSpan(0, 16));
+            (await nats.CreateJetStreamContext().PublishAsync($"session.{key}", record)).EnsureSuccess();
+        }
+
+        // Only a sweep that gets past the records empties the log.
+        using var publisher = await ConnectAsync(server.Port, new Hello { Login = victim.Login });
+        await publisher.PublishAsync(topic, "served");
+        Assert.Equal("served", await bystander.TakeAsync());
+        await bystander.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => (await FindAsync(nats, "$MQTT_log")).Info.State.Messages == 0);
+        foreach (var record in records)
+        {
+            using var back = await ConnectAsync(server.Port, victim with { Id = record });
+            Assert.False(back.HasSession);
+        }
+    }
+
+    private static async Task<INatsJSStream> FindAsync(NatsClient nats, string stream) => await nats.CreateJetStreamContext().GetStreamAsync(stream);
+}
