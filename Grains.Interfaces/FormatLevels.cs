@@ -78,6 +78,9 @@ public static class FormatLevels
     /// <summary>Requests that purge several subjects or remove several messages. Never stored, so it is enough that the silos know the level.</summary>
     public const int JoinedRemovals = 5;
 
+    /// <summary>A server that knows this level answers whether an empty one may replace a member. The level need not be in force.</summary>
+    public const int Replacements = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

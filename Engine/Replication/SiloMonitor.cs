@@ -58,6 +58,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         services.Liveness.OnSent(from, heartbeat.Sent);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);
+        services.Room.OnHeartbeat(from, heartbeat);
         foreach (var group in services.Stopped.OnHeartbeat(from, heartbeat.Stopped))
         {
             Post(worker => worker.Find(group)?.OnPeerStopped(from));
@@ -115,7 +116,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         var current = services.Peers.Current;
         foreach (var silo in current.Silos.Keys.Where(silo => silo != current.Own).Order())
         {
-            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, new Heartbeat
+            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, services.Room.AddTo(new Heartbeat
             {
                 WallClock = WallClock,
                 Led = (uint)services.Led.Value,
@@ -125,7 +126,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 KnownLevel = (uint)services.Level.Known,
                 RequiredLevel = (uint)services.Level.Required,
                 Stopped = { services.Stopped.Report() },
-            });
+            }));
         }
     }
 

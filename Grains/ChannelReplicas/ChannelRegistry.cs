@@ -354,7 +354,10 @@ internal sealed class ChannelRegistry(
         {
             Policy = StreamChannels.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
             Forwarder = Forwarder,
-            Room = new(Room),
+            Room = new(Room)
+            {
+                FitsElsewhere = (isInMemory, bytes) => PlacementOf(placement.Group) is not { } now || services.Room.Fits(now.Replicas, isInMemory, bytes),
+            },
             GivenUp = GivenUp,
             Encryption = Encryption,
             Events = Events,

@@ -53,7 +53,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             : services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
             : SequenceGaps.ArePlaceholders(proposal.Header) ? null
-            : !channel.Room.Fits(proposal.Header.Bytes.Length) ? ReplicaUnavailability.ServerFull
+            : !channel.Room.Fits(proposal.Header) ? ReplicaUnavailability.ServerFull
             : channel.Quota?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
             : null;
         if (reason is not null)

@@ -1,5 +1,7 @@
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
 
 namespace Bayou.Grains.ChannelReplicas;
 
@@ -7,13 +9,18 @@ namespace Bayou.Grains.ChannelReplicas;
 public delegate long? StreamByteLimit(bool isInMemory);
 
 /// <summary>
-/// Counts the bytes of all replicas of streams on this server against <c>max_file_store</c> and <c>max_memory_store</c>. Only a leader refuses, since a
-/// follower has to apply what is in the log. Any thread.
+/// Counts the bytes of all replicas of streams on this server against <c>max_file_store</c> and <c>max_memory_store</c>. Only a leader refuses, for its
+/// followers too, since these have to apply what is in the log. Any thread.
 /// </summary>
 internal sealed class ServerRoom
 {
-    /// <summary>MQTT must save the progress of its sessions on a full server too, or their messages would never be removed.</summary>
     private const string MqttSessions = "$MQTT_sessions";
+
+    /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
+    private const string MqttSessionsSubject = "$MQTT.sessions";
+
+    /// <summary>Bytes beyond a server's limit that new sessions of MQTT may take, so that a device can still connect and fetch its messages.</summary>
+    private const long SessionReserveBytes = 1 << 20;
 
     private long _fileBytes;
     private long _memoryBytes;
@@ -23,6 +30,12 @@ internal sealed class ServerRoom
     /// <summary>The bytes that the streams of one kind take now.</summary>
     public long TakenBytes(bool isInMemory) => Interlocked.Read(ref BytesOf(isInMemory));
 
+    /// <summary>
+    /// The bytes that are left for one kind; null without a limit. A limit of 0 only keeps new streams away: placement may put a stream on such a server all
+    /// the same.
+    /// </summary>
+    public long? LeftBytes(bool isInMemory) => Limit(isInMemory) is > 0 and var limit ? limit - TakenBytes(isInMemory) : null;
+
     private ref long BytesOf(bool isInMemory) => ref isInMemory ? ref _memoryBytes : ref _fileBytes;
 
     /// <summary>The part of the room that one replica takes. On the replica's worker.</summary>
@@ -30,15 +43,19 @@ internal sealed class ServerRoom
     {
         private StreamSettings? _stream;
         private bool _isInMemory;
-        private bool _isExempt;
+        private bool _holdsSessions;
         private bool _isReleased;
         private long _bytes;
+
+        /// <summary>Whether the stream's other servers have room for more bytes in memory storage, or in file storage.</summary>
+        public Func<bool, long, bool> FitsElsewhere { get; init; } = static (_, _) => true;
 
         /// <summary>Takes the settings of the stream. A channel of NATS Streaming has none, and does not count.</summary>
         public void Follow(StreamSettings stream, ulong bytes)
         {
             Set(0);
-            (_stream, _isInMemory, _isExempt) = (stream, stream.IsInMemory(), ChannelKey.Parse(stream.Name).Name == MqttSessions);
+            (_stream, _isInMemory) = (stream, stream.IsInMemory());
+            _holdsSessions = ChannelKey.Parse(stream.Name).Name == MqttSessions && stream is { Subjects: [MqttSessionsSubject], Transform: null, Sources: [] };
             Set(bytes);
         }
 
@@ -59,18 +76,35 @@ internal sealed class ServerRoom
             _isReleased = true;
         }
 
-        /// <summary>Whether the server has room for more bytes in this stream.</summary>
-        public bool Fits(long bytes)
+        /// <summary>Whether the stream's servers have room for more bytes in it.</summary>
+        public bool Fits(long bytes) => _stream is not { } stream
+            || (stream.MaxBytes <= 0 ? HasRoom(bytes) : MakesRoom(stream, bytes) || HasRoom(Math.Min(bytes, stream.MaxBytes - _bytes)));
+
+        /// <summary>The same for a published batch.</summary>
+        public bool Fits(in RecordBatch batch) => Fits(batch.Bytes.Length) || (_holdsSessions && FitsAsSessions(batch));
+
+        /// <summary>
+        /// Whether the bytes push out old messages at the stream's own limit. It is never exactly at that limit, so it may still grow by less than one batch.
+        /// </summary>
+        private bool MakesRoom(StreamSettings stream, long bytes) => !stream.DiscardsNew && _bytes > 0 && _bytes + bytes > stream.MaxBytes;
+
+        private bool HasRoom(long bytes) => !(bytes > room.LeftBytes(_isInMemory)) && FitsElsewhere(_isInMemory, bytes);
+
+        /// <summary>MQTT must save the progress of its sessions on a full server too, or their messages would never be removed.</summary>
+        private bool FitsAsSessions(in RecordBatch batch)
         {
-            // A limit of 0 only keeps new streams away: placement may put a stream on such a server all the same.
-            if (_stream is not { } stream || _isExempt || room.Limit(_isInMemory) is not (> 0 and var limit))
+            var areKnown = true;
+            foreach (var record in batch)
             {
-                return true;
+                if (!record.Subject.StartsWith("session."u8) && !record.Subject.StartsWith("filters."u8))
+                {
+                    return false;
+                }
+
+                areKnown &= PublishHeaders.Read(record.Headers).ExpectedLastSubjectSequence > 0;
             }
 
-            // At its own limit a stream does not grow, so it goes on dropping its oldest messages.
-            var growth = stream.MaxBytes > 0 ? Math.Min(bytes, stream.MaxBytes - _bytes) : bytes;
-            return growth <= limit - Interlocked.Read(ref room.BytesOf(_isInMemory));
+            return areKnown || HasRoom(batch.Bytes.Length - SessionReserveBytes);
         }
     }
 }

@@ -1,7 +1,7 @@
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Links;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Formation;
 using Bayou.Replication.Peers;
@@ -33,6 +33,7 @@ internal sealed class FormationDriver(
     private readonly TaskCompletionSource _gathered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _ticks;
     private MetadataReplica? _metadata;
+    private ReplacementCheck? _replacements;
     private volatile bool _isChanging;
     private long _nextDismissal;
 
@@ -51,6 +52,7 @@ internal sealed class FormationDriver(
     public void OnFormed(MetadataReplica metadata)
     {
         _metadata = metadata;
+        _replacements = new ReplacementCheck(metadata, services, owner.FindReplica, SendAsMember);
         NoteGathering();
     }
 
@@ -85,6 +87,7 @@ internal sealed class FormationDriver(
         }
 
         NoteGathering();
+        _replacements!.Tick();
         if (cluster.Neighbours is { } neighbours)
         {
             Greet(_ticks % GreetingTicks == 0 ? neighbours().Peers : []);
@@ -123,6 +126,10 @@ internal sealed class FormationDriver(
         else if (word.Dismissed.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray()))
         {
             owner.OnDismissed();
+        }
+        else if (word.Replaced != 0 && services.Peers.Current.Silos.GetValueOrDefault(header.From).Silo == header.Silo)
+        {
+            _replacements!.OnWord(peer, header.From, word);
         }
         else
         {
@@ -298,7 +305,7 @@ internal sealed class FormationDriver(
             return $"for the other server that is called {asker.Name} to stop";
         }
 
-        if (bearer != SiloNumber.None && FindObstacleToReplacing(bearer, asker.Name) is { } obstacle)
+        if (bearer != SiloNumber.None && _replacements!.FindObstacle(bearer) is { } obstacle)
         {
             return obstacle;
         }
@@ -314,33 +321,6 @@ internal sealed class FormationDriver(
         }
 
         return null;
-    }
-
-    /// <summary>
-    /// Why an empty server may not take a member's place yet; null if it may. Its directory may be empty by mistake, so only an operator gives up what no other
-    /// server has. Streams with memory storage are not expected to outlive their server.
-    /// </summary>
-    private string? FindObstacleToReplacing(SiloNumber member, string name)
-    {
-        var machine = _metadata!.Machine;
-        if (machine.Silos.All[member].IsLeaving)
-        {
-            return $"for the removal of the former server {name} to end";
-        }
-
-        var onlyCopies = machine.Channels
-            .Where(channel => channel.Value.Replicas.Concat(channel.Value.Leaving).All(replica => new ReplicaId(replica).Silo == member))
-            .Where(static channel => channel.Value.Stream?.IsInMemory() != true)
-            .Select(static channel => new ChannelName(channel.Key).Described)
-            .ToList();
-        if (onlyCopies.Count == 0)
-        {
-            return null;
-        }
-
-        var lost = onlyCopies.Count == 1 ? onlyCopies[0] : $"{onlyCopies[0]} and of {onlyCopies.Count - 1} more";
-        return $"for an operator: this data directory is empty, and the one that {name} had before has the only copy of {lost}. Start the server with that "
-            + $"directory. If it is lost, give it up with \"bayou cluster remove {name}\" at another server";
     }
 
     private async Task ChangeAsync(Task change)
@@ -359,6 +339,13 @@ internal sealed class FormationDriver(
         }
     }
 
+    /// <summary>Sends a word together with the description of the cluster, so that a peer that does not know the word takes it for a greeting.</summary>
+    private void SendAsMember(string peer, Wire.Formation word)
+    {
+        word.MergeFrom(Describe());
+        Send(peer, word);
+    }
+
     private void Send(string peer, Wire.Formation word)
     {
         _frame.Clear();
@@ -372,6 +359,9 @@ internal interface IFormationOwner
 {
     /// <summary>Whether the store has, or may have lost, channels that the metadata do not list.</summary>
     bool MayHaveUnlistedChannels { get; }
+
+    /// <summary>This silo's replica of a channel; null if it has none.</summary>
+    Replica? FindReplica(GroupId group);
 
     void OnStep(FormationStep step);
 

@@ -22,6 +22,8 @@ public sealed partial class ReplicaHost : IFormationOwner
 
     bool IFormationOwner.MayHaveUnlistedChannels => _store.MayLackGroups || _unclaimed.HasChannels;
 
+    Replica? IFormationOwner.FindReplica(GroupId group) => FindChannel(group)?.Replica;
+
     void IFormationOwner.OnWaiting(string outlook) => LogWaiting(outlook);
 
     void IFormationOwner.OnDismissed() => Vacated?.Invoke();

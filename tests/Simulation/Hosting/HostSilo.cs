@@ -188,6 +188,10 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
         }
     }
 
+    /// <summary>Gives an empty silo the place of its namesake without any check, as a released server does.</summary>
+    public Task ReplaceAsync(string name, HostSilo empty) => ObserveAsync(_host!.Metadata.RegisterSiloAsync(
+        new PeerIdentity(name, empty._store!.Identity.Silo), Metadata!.Silos.BearerOf(name), (uint)empty._store.KnownLevel));
+
     /// <summary>Hands a channel over to another silo; returns whether this one leads it no more.</summary>
     public Task<bool> TransferAsync(string channel, string to) =>
         Find(channel) is { IsLeading: true } replica && Metadata is { } metadata

@@ -26,14 +26,16 @@ internal sealed class QuietCluster : IDisposable
     /// <param name="delay">What the network takes beyond the usual.</param>
     /// <param name="knownLevelOf">The level of formats that a silo knows, by its name.</param>
     /// <param name="isAlone">Whether there is one silo only.</param>
+    /// <param name="size">The number of silos otherwise.</param>
     public QuietCluster(
-        int seed, Func<WorkloadPlan, WorkloadPlan> change, TimeSpan delay = default, Func<string, int>? knownLevelOf = null, bool isAlone = false)
+        int seed, Func<WorkloadPlan, WorkloadPlan> change, TimeSpan delay = default, Func<string, int>? knownLevelOf = null, bool isAlone = false,
+        int size = 3)
     {
         var random = new Random(seed);
         var plan = SwarmPlan.Draw(random) with
         {
             Faults = new Dictionary<FaultKind, TimeSpan>(),
-            Silos = isAlone ? ["n1"] : ["n1", "n2", "n3"],
+            Silos = [.. Enumerable.Range(1, isAlone ? 1 : size).Select(static number => $"n{number}")],
             Replicas = isAlone ? 1 : 3,
             Channels = [Channel],
 

@@ -58,7 +58,7 @@ public sealed class ResizeTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void ChannelWhoseOnlyVoterIsLostWhileItIsCopied_BeginsEmpty(int seed)
+    public void ChannelWhoseOnlyVoterIsLostWhileItIsCopied_BeginsEmptyOnlyIfAReleasedServerReplacesIt(int seed)
     {
         using var cluster = new QuietCluster(seed, static workload => workload);
         cluster.Publish("lost");
@@ -72,6 +72,9 @@ public sealed class ResizeTests
         Assert.Equal([source.Name], ViewOf(source)!.Voters);
         source.LoseDisk();
         source.Start();
+        var other = cluster.Machines.First(machine => machine != source);
+        Assert.False(cluster.RunUntil(() => ViewOf(other)?.Group != group, Moment));
+        other.Process!.Execute(() => _ = other.Program!.ReplaceAsync(source.Name, source.Program!));
 
         Assert.True(cluster.RunUntil(() => cluster.Machines.All(machine => ViewOf(machine)?.Group > group), Moment));
         Assert.Equal(1UL, cluster.Publish("new"));

@@ -1,5 +1,6 @@
 using Bayou.Grains.Metadata;
 using Bayou.Links;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Formation;
 using Bayou.Replication.Peers;
@@ -192,6 +193,8 @@ public sealed class OutdatedSiloTests : IDisposable
         public int Outdated { get; private set; }
 
         public bool MayHaveUnlistedChannels => throw new NotSupportedException();
+
+        public Replica? FindReplica(GroupId group) => throw new NotSupportedException();
 
         public void OnStep(FormationStep step) => Steps.Add(step);
 

@@ -36,6 +36,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
     /// <summary>The exceptions for which a process would have ended.</summary>
     public ConcurrentQueue<Exception> Failures { get; } = new();
 
+    /// <summary>The limits of the servers for the bytes of their streams, by their names.</summary>
+    public ConcurrentDictionary<string, long> Limits { get; } = new(StringComparer.Ordinal);
+
     public IEnumerable<Server> Servers => _running.Values;
 
     public static async Task<MemoryCluster> StartAsync(int size)
@@ -70,10 +73,12 @@ internal sealed class MemoryCluster : IAsyncDisposable
         }
     }
 
-    public static async Task<PublishResult> SendAsync(ChannelReplica channel)
+    public static Task<PublishResult> SendAsync(ChannelReplica channel) => SendAsync(channel, "subject"u8.ToArray(), [], "message"u8.ToArray());
+
+    public static async Task<PublishResult> SendAsync(ChannelReplica channel, byte[] subject, byte[] headers, byte[] payload)
     {
         var batch = new RecordBatchBuilder(RecordEncryption.None);
-        batch.Add(NewRecord.Of("subject"u8, [], [], [], "message"u8));
+        batch.Add(NewRecord.Of(subject, [], [], headers, payload));
         var published = ((IChannelPort)channel).Enqueue(new BatchBytes(batch.Build(0, 0)));
         channel.Run();
         var result = await published;
@@ -171,7 +176,10 @@ internal sealed class MemoryCluster : IAsyncDisposable
             var settings = new ClusterSettings { Name = name, Peers = [.. cluster._disks.Keys.Where(peer => peer != name)] };
             Host = new ReplicaHost(
                 _store, new StreamingOptions(), Options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), NullLogger<ReplicaHost>.Instance,
-                cluster.Failures.Enqueue);
+                cluster.Failures.Enqueue)
+            {
+                ByteLimit = _ => cluster.Limits.TryGetValue(name, out var limit) ? limit : null,
+            };
             Deliveries = new SiloDeliveries(Host, cluster.Inboxes, this, NullLogger<SiloDeliveries>.Instance);
         }
 
