@@ -8,6 +8,9 @@ namespace Bayou.Links;
 /// <param name="Ticket">Admits callers; empty where none is asked for. A server tells it only to servers that have logged in on a route.</param>
 public sealed record LinkAddress(EndPoint EndPoint, Guid Ticket = default)
 {
+    /// <summary>Is told of each connection that is opened; null for none.</summary>
+    public Action<ISocket>? Opened { get; init; }
+
     /// <summary>Opens a connection for one kind of call.</summary>
     public async Task<ISocket> ConnectAsync(INetwork network, PortUse use, CancellationToken cancellation)
     {
@@ -19,6 +22,7 @@ public sealed record LinkAddress(EndPoint EndPoint, Guid Ticket = default)
                 await socket.SendAllAsync(PortPreamble.Encode(use, Ticket));
             }
 
+            Opened?.Invoke(socket);
             return socket;
         }
         catch

@@ -156,8 +156,8 @@ public static class GatewayServices
     {
         services.TryAddSingleton<ClusterDescription>();
         services.TryAddSingleton(static provider => new SuperClusterMesh(
-            provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<LocalInterest>(), provider.GetRequiredService<ClusterDescription>(),
-            provider.GetService<RouteMesh>()));
+            provider.GetRequiredService<ReloadableSettings>(), provider.GetRequiredService<LocalInterest>(),
+            provider.GetRequiredService<ClusterDescription>(), provider.GetService<RouteMesh>()));
         services.TryAddSingleton<ClusterServices>();
         services.TryAddSingleton<ClusterAcceptor>();
         services.AddHostedService<SuperClusterServer>();
@@ -219,7 +219,7 @@ public static class GatewayServices
     };
 
     private static RouteMesh CreateMesh(IServiceProvider provider) => new(
-        provider.GetRequiredService<CurrentSettings>(),
+        provider.GetRequiredService<ReloadableSettings>(),
         provider.GetRequiredService<ClusterOptions>(),
         provider.GetRequiredService<ServerIdentity>(),
         provider.GetRequiredService<AdvertisedAddresses>(),

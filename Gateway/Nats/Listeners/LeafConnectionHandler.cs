@@ -51,6 +51,7 @@ internal sealed class LeafConnectionHandler(LeafAcceptor acceptor, LeafDescripti
         {
             IsGreeted = greeted is not null,
             IsWebSocket = webSocket is not null,
+            Tls = TlsPeer.OfCaller(features),
             Place = features.Get<HandshakeSlot>(),
         };
         await acceptor.RunAsync(caller, features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records.Network;
 
 namespace Bayou.Gateway.Transports;
@@ -32,6 +33,8 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
     public IPEndPoint? RemoteEndPoint { get; }
 
     public PipeReader Input { get; }
+
+    public TlsPeer? Tls { get; init; }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => _secured is null ? _socket.SendAllAsync(bytes) : _secured.WriteAsync(bytes);
 

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Transports.Tls;
 
 namespace Bayou.Gateway.Transports;
 
@@ -13,6 +14,9 @@ internal interface IConnectionTransport : IOutboundTransport
 
     /// <summary>Null if a broken socket ends the input with an exception, and without the bytes that are still unread.</summary>
     ArrivedInput? Arrived => null;
+
+    /// <summary>Null unless this layer is the one that encrypts.</summary>
+    TlsPeer? Tls => null;
 
     /// <summary>Makes a pending read return at once. Any thread.</summary>
     void CancelRead();

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -35,6 +36,8 @@ internal sealed class KestrelTransport : IConnectionTransport
     public PipeReader Input => _context.Transport.Input;
 
     public ArrivedInput? Arrived { get; }
+
+    public TlsPeer? Tls => TlsPeer.OfCaller(_context.Features);
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => _socket is null ? WriteToPipeAsync(bytes) : _socket.SendAllAsync(bytes);
 

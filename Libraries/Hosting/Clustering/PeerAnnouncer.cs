@@ -150,13 +150,13 @@ internal sealed partial class PeerAnnouncer(
         }
         else if (PeerDescription.AddressOf(peer, description, PortUse.Silo) is { } silo)
         {
-            silos.Set(node, name, silo);
+            silos.Set(node, name, authenticator.Watch(peer.ServerId, silo));
         }
 
         if (PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
         {
             LogPeer(node, link);
-            links.SetAddress(node, link);
+            links.SetAddress(node, authenticator.Watch(peer.ServerId, link));
         }
     }
 

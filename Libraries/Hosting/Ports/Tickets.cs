@@ -27,7 +27,7 @@ internal sealed class Tickets
     /// <summary>Returns the ticket of a server whose login holds now. Its calls under earlier tickets go on.</summary>
     public Guid Issue(string serverId)
     {
-        var holder = BinaryPrimitives.ReadInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(serverId)));
+        var holder = HolderOf(serverId);
         lock (_gate)
         {
             foreach (var call in _calls.Where(call => call.Holder == holder))
@@ -74,6 +74,16 @@ internal sealed class Tickets
         }
     }
 
+    /// <summary>Remembers a call of this server to another one, which ends together with the calls of that server.</summary>
+    public void NoteCallTo(string serverId, ISocket call)
+    {
+        var holder = HolderOf(serverId);
+        lock (_gate)
+        {
+            Remember(call, holder);
+        }
+    }
+
     /// <summary>Ends the calls of all servers that have not been issued a ticket since this round began.</summary>
     public void EndCallsBefore(long round)
     {
@@ -86,6 +96,8 @@ internal sealed class Tickets
 
         ended.ForEach(static call => call.Socket.Reset());
     }
+
+    private static int HolderOf(string serverId) => BinaryPrimitives.ReadInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(serverId)));
 
     private static byte[] NewKey() => Chance.SecretBytes(HMACSHA256.HashSizeInBytes);
 

@@ -75,6 +75,31 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task RenewedTickets_EndTheCallsToServersThatGetNoNewOne()
+    {
+        var time = new FakeTimeProvider();
+        var authenticator = NewPortAuthenticator(user: null, time);
+        _port.Start(caller => _ = HoldAsync(caller));
+        using var honest = await OpenAsync("honest");
+        using var retired = await OpenAsync("retired");
+
+        authenticator.RenewTickets();
+        authenticator.IssueTicket("honest");
+        time.Advance(TimeSpan.FromSeconds(5));
+        await honest.SendAllAsync(Welcome);
+        await Assert.ThrowsAnyAsync<Exception>(async () => await retired.SendAllAsync(Welcome));
+
+        Task<ISocket> OpenAsync(string server) =>
+            authenticator.Watch(server, new LinkAddress(_port.Endpoint)).ConnectAsync(SystemNetwork.Instance, PortUse.Link, Cancellation);
+
+        static async Task HoldAsync(ISocket caller)
+        {
+            await using var stream = caller.OpenStream(ownsSocket: true);
+            await stream.CopyToAsync(Stream.Null, Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [Fact]
     public async Task OwnPort_OfAClusterWithoutALogin_TakesAnybody()
     {
         Keep(PortUse.Link, user: null);

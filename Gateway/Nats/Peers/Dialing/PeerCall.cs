@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records;
 using Bayou.Records.Network;
 
@@ -16,6 +17,7 @@ internal sealed class PeerCall(INetwork network, ReceiveBufferPool pool, TimePro
     private CancellationTokenSource? _limited;
     private ISocket? _socket;
     private Stream? _stream;
+    private TlsPeer? _tls;
 
     /// <summary>Cancelled when the time is up, or the server stops.</summary>
     public CancellationToken Cancellation => _limited?.Token ?? stopping;
@@ -44,6 +46,13 @@ internal sealed class PeerCall(INetwork network, ReceiveBufferPool pool, TimePro
         var secured = new SslStream(Stream, leaveInnerStreamOpen: false);
         _stream = secured;
         return secured.AuthenticateAsClientAsync(options, Cancellation);
+    }
+
+    /// <summary>The same with a server whose certificate must have one of the names, and is checked again at each reload.</summary>
+    public async Task SecureAsync(TlsHandshake handshake, TlsNames names)
+    {
+        await SecureAsync(handshake.Call(names));
+        _tls = new TlsPeer(handshake, ((SslStream)Stream).RemoteCertificate?.GetRawCertData(), IsCalled: true);
     }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => Stream.WriteAsync(bytes, Cancellation);
@@ -76,7 +85,7 @@ internal sealed class PeerCall(INetwork network, ReceiveBufferPool pool, TimePro
     /// <summary>Hands the connection over to a transport, which closes it from now on.</summary>
     public DialedTransport Finish()
     {
-        var transport = new DialedTransport(_socket!, Stream, pool);
+        var transport = new DialedTransport(_socket!, Stream, pool) { Tls = _tls };
         (_socket, _stream) = (null, null);
         return transport;
     }

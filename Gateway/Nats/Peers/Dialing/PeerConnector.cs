@@ -71,7 +71,7 @@ internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, Ti
             if (tls is not null)
             {
                 call.LimitTo(tls.Timeout);
-                await call.SecureAsync(tls.Call(names));
+                await call.SecureAsync(tls, names);
             }
 
             return call.Finish();

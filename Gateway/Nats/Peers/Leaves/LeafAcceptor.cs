@@ -6,6 +6,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Gateway.Transports.Sockets;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
@@ -22,12 +23,15 @@ internal sealed record LeafCaller(IConnectionTransport Transport, LeafInfo Greet
 
     public bool IsWebSocket { get; init; }
 
+    /// <summary>Null if the connection is not encrypted.</summary>
+    public TlsPeer? Tls { get; init; }
+
     /// <summary>The caller's slot among the connections that have not logged in yet; null for none.</summary>
     public HandshakeSlot? Place { get; init; }
 }
 
 /// <summary>Greets the servers that dial this one as leaf nodes, checks their logins, and serves them.</summary>
-internal sealed partial class LeafAcceptor(LeafServices services, LoginServices logins)
+internal sealed partial class LeafAcceptor(LeafServices services, LoginServices logins, ReloadableSettings settings)
 {
     /// <summary>Entries of a caller's <c>deny_imports</c> that are applied here, since each costs every publisher time. The caller applies all.</summary>
     private const int MaxDenied = 256;
@@ -56,6 +60,8 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         if (terms is not null)
         {
             using var session = new LeafSession(login.Id, handshake, terms, services, remote: null, login);
+            session.Leaf.IsTrusted = () =>
+                caller.Tls is null || (caller.IsWebSocket ? settings.Now.WebSocketTls : settings.Now.LeafTls)?.Keeps(caller.Tls) != false;
             handshake.Compressor?.MaxBlockBytes = S2Transport.LargestBlockBytes;
             session.Leaf.Send(Welcome(session.Leaf, login).ToLine());
             await session.RunAsync(stopping);

@@ -36,6 +36,9 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>The login of the server that dialed; null if that is this one.</summary>
     public LeafLogin? Login { get; init; }
 
+    /// <summary>Says whether the present settings of TLS accept the other server's certificate.</summary>
+    public Func<bool> IsTrusted { get; set; } = static () => true;
+
     /// <summary>The layer that compresses; null for none.</summary>
     public S2Transport? Compressor { get; init; }
 
@@ -76,6 +79,17 @@ internal sealed class LeafConnection : LeafPeer
     {
         Send(PeerHandshake.ErrorLine(reason));
         CloseAfterFlush(closed);
+    }
+
+    /// <summary>Checks the other server's login and certificate against the present settings, and closes the connection if one fails. Any thread.</summary>
+    public void JudgeAgain()
+    {
+        Login?.JudgeAgain();
+        if (!IsTrusted())
+        {
+            CloseAfterFlush(Protocol.ClosedReason.CredentialsRevoked);
+            Subscriptions.Clear();
+        }
     }
 
     internal override TimeSpan Pace(long messages, long bytes) => Login is null ? TimeSpan.Zero : Account.Pace(messages, bytes);

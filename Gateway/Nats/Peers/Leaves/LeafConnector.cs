@@ -66,7 +66,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
 
         if (through.Scheme == Uri.UriSchemeHttps)
         {
-            await SecureAsync(call, new TlsOptions(), new TlsNames(host));
+            await call.SecureAsync(new TlsHandshake(new TlsOptions()).Call(host));
         }
 
         var login = proxy.User is null
@@ -77,7 +77,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
 
     /// <summary>Encrypts a connection. The files are read each time, since certificates are replaced before they expire.</summary>
     private static Task SecureAsync(PeerCall call, TlsOptions? options, TlsNames names) =>
-        call.SecureAsync(new TlsHandshake(options ?? new TlsOptions()).Call(names));
+        call.SecureAsync(new TlsHandshake(options ?? new TlsOptions()), names);
 
     private async Task<OpenedLeaf> OpenAsync(PeerCall call, LeafUrl url, TlsNames names)
     {
@@ -133,6 +133,9 @@ internal sealed class OpenedLeaf(DialedTransport dialed, WebSocketTransport? web
     private readonly Task _receiving = webSocket?.ReceiveAsync() ?? Task.CompletedTask;
 
     public IConnectionTransport Transport => (IConnectionTransport?)webSocket ?? dialed;
+
+    /// <summary>Null if the connection is not encrypted.</summary>
+    public TlsPeer? Tls => dialed.Tls;
 
     /// <summary>The server's first INFO; null if it is still to be read.</summary>
     public LeafInfo? Greeting { get; init; }

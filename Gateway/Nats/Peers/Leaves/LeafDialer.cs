@@ -108,6 +108,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
                 OnInfo = Discover,
                 HubLimit = _payloadLimit,
             };
+            var tls = opened.Tls;
+            session.Leaf.IsTrusted = () => tls is null || IsTrusted(tls);
             session.TakeInfo(welcome);
             _reported.Clear();
             Problem = null;
@@ -191,6 +193,20 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, LongAckSubjects.AddTo(remote.DeniedImports)) },
         Forwarded = remote.Forward?.Subjects ?? [],
     };
+
+    /// <summary>Reads the remote's files again, which may have new contents. A remote with other settings has another dialer.</summary>
+    private bool IsTrusted(TlsPeer hub)
+    {
+        try
+        {
+            return remote.Tls is not { CaFile.Length: > 0 } options || new TlsHandshake(options).Keeps(hub);
+        }
+        catch (InvalidDataException)
+        {
+            // The files are being replaced. No new connection could be made with them, so this one stays.
+            return true;
+        }
+    }
 
     private TlsNames TlsNamesOf(LeafUrl url) =>
         _configured.Contains(url) ? new(url.Server.Host) : TlsNames.OfDiscovered(url.Server.Host, _configured.Select(static known => known.Server.Host));

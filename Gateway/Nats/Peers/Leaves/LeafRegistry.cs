@@ -180,7 +180,7 @@ internal sealed partial class LeafRegistry
         {
             foreach (var leaf in account)
             {
-                leaf.Login?.JudgeAgain();
+                leaf.JudgeAgain();
                 leaf.Subscriptions.RefreshImports();
             }
 

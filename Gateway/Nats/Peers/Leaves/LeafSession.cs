@@ -117,7 +117,7 @@ internal sealed partial class LeafSession : IDisposable
         {
             // A reload between the login and the registration has missed this connection.
             Leaf.Login?.Attach(Leaf);
-            Leaf.Login?.JudgeAgain();
+            Leaf.JudgeAgain();
             await Reader.RunAsync();
         }
 

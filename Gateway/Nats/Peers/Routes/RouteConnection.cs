@@ -3,6 +3,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 
 namespace Bayou.Gateway.Peers.Routes;
 
@@ -13,9 +14,10 @@ public sealed class RouteConnection : Peer
 
     internal RouteConnection(
         ConnectionId id, IConnectionTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
-        : base(ConnectionKind.Route, id, transport, outbound, router, statistics)
-    {
-    }
+        : base(ConnectionKind.Route, id, transport, outbound, router, statistics) => Tls = transport.Tls;
+
+    /// <summary>Null if the route is not encrypted.</summary>
+    internal TlsPeer? Tls { get; }
 
     /// <summary>The URL that this server dialed; null if the other server dialed.</summary>
     internal RouteUrl? DialedUrl { get; init; }

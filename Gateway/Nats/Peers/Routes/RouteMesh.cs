@@ -3,9 +3,11 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Routes;
@@ -25,7 +27,7 @@ public sealed partial class RouteMesh : IClusterName
     private readonly Lock _gate = new();
     private readonly ServerIdentity _identity;
     private readonly AdvertisedAddresses _addresses;
-    private readonly CurrentSettings _gateway;
+    private readonly ReloadableSettings _gateway;
     private readonly LocalInterest _interest;
     private readonly ClientUrls _clientUrls;
     private readonly IRouteInfoExtension? _extension;
@@ -37,11 +39,12 @@ public sealed partial class RouteMesh : IClusterName
     private readonly Dictionary<string, TaskCompletionSource> _awaitedLosses = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, string> _unreachable = new(StringComparer.Ordinal);
     private volatile ClusterOptions _options;
+    private volatile TlsHandshake? _tls;
     private bool _isLameDuck;
     private bool _namesItself;
 
     internal RouteMesh(
-        CurrentSettings gateway,
+        ReloadableSettings gateway,
         ClusterOptions options,
         ServerIdentity identity,
         AdvertisedAddresses addresses,
@@ -54,6 +57,7 @@ public sealed partial class RouteMesh : IClusterName
         IResponderLease? turn = null)
     {
         _options = options;
+        _tls = gateway.Now.RouteTls;
         _identity = identity;
         _addresses = addresses;
         _gateway = gateway;
@@ -181,15 +185,17 @@ public sealed partial class RouteMesh : IClusterName
     }
 
     /// <summary>
-    /// Applies reloaded options. A server whose login no longer holds loses its route. New permissions close all routes: the servers connect again at once, and
-    /// tell each other the interest that the old ones kept out.
+    /// Applies reloaded options. A server whose login or certificate no longer holds loses its route. New permissions close all routes: the servers connect
+    /// again at once, and tell each other the interest that the old ones kept out.
     /// </summary>
     internal void Follow(ClusterOptions options)
     {
         ClusterOptions before;
+        TlsHandshake? tlsBefore;
         lock (_gate)
         {
             (before, _options) = (_options, options);
+            (tlsBefore, _tls) = (_tls, _gateway.Now.RouteTls);
             if (options.Name is { } name)
             {
                 _table.Rename(name);
@@ -197,6 +203,9 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         var endsLogin = EndsLogin(before, options);
+
+        // Also if no route fails: a server may have closed its route, and kept the connections that its ticket has opened.
+        var endsTickets = endsLogin || (options.RequiresTls && !before.RequiresTls) || (tlsBefore is not null && _tls?.TrustsLessThan(tlsBefore) == true);
         foreach (var route in Routes)
         {
             if (options.NoAdvertise != before.NoAdvertise)
@@ -209,7 +218,7 @@ public sealed partial class RouteMesh : IClusterName
                 route.IsShutOut = true;
                 Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
             }
-            else if (endsLogin && route.IsSolicited && (!IsKnown(route, options) || HasSentEndedLogin(route, before, options)))
+            else if (!IsTrusted(route) || (endsLogin && route.IsSolicited && (!IsKnown(route, options) || HasSentEndedLogin(route, before, options))))
             {
                 route.IsShutOut = true;
                 route.CloseAfterFlush(ClosedReason.RouteRemoved);
@@ -220,7 +229,7 @@ public sealed partial class RouteMesh : IClusterName
             }
         }
 
-        if (endsLogin)
+        if (endsTickets)
         {
             lock (_gate)
             {
@@ -228,7 +237,7 @@ public sealed partial class RouteMesh : IClusterName
             }
         }
 
-        if (endsLogin || (Routes.Length > 0 && Announced(options) != Announced(before)))
+        if (endsTickets || (Routes.Length > 0 && Announced(options) != Announced(before)))
         {
             Announce();
         }
@@ -482,7 +491,7 @@ public sealed partial class RouteMesh : IClusterName
             return Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
         }
 
-        if (route.GreetedUnder is { } greetedUnder && HasSentEndedLogin(route, greetedUnder, _options))
+        if (!IsTrusted(route) || (route.GreetedUnder is { } greetedUnder && HasSentEndedLogin(route, greetedUnder, _options)))
         {
             // The dialer tries again only if it knows that a server has answered.
             route.Remote = info;
@@ -578,6 +587,9 @@ public sealed partial class RouteMesh : IClusterName
         await Task.Delay(DrainTime, _time);
         replaced.CloseAfterFlush(ClosedReason.DuplicateRoute);
     }
+
+    /// <summary>Whether the present settings of TLS accept the other server's certificate, or its lack of one.</summary>
+    private bool IsTrusted(RouteConnection route) => route.Tls is { } peer ? _tls?.Keeps(peer) != false : !_options.RequiresTls;
 
     /// <summary>Whether a caller that was admitted before a reload, with a password or without any, is refused after it.</summary>
     private static bool EndsLogin(ClusterOptions before, ClusterOptions now) => !now.AdmitsAnonymous && (before.AdmitsAnonymous || before.User != now.User

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
@@ -11,6 +12,9 @@ internal sealed class ClusterConnection(
 {
     /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if that is this one.</summary>
     public ClusterConnect? Login { get; init; }
+
+    /// <summary>Null if the connection is not encrypted.</summary>
+    public TlsPeer? Tls { get; init; }
 
     /// <summary>Whether this server has dialed, and so sends messages.</summary>
     public bool IsOutbound => Login is null;

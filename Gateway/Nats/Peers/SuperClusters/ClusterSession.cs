@@ -35,6 +35,7 @@ internal sealed partial class ClusterSession : IDisposable
         Connection = new ClusterConnection(Peers.Ledger.NextId(), paced, outbound, Peers.Accounts.Global.Router, new(Moment.Now(Peers.Time)), terms)
         {
             Login = login,
+            Tls = transport.Tls,
             Fence = terms.ToFence(services.Description.Streaming),
             OwnCluster = Mesh.Name,
             MaxPendingBytes = Peers.Options.MaxPendingBytes,

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
@@ -31,7 +32,7 @@ public sealed class SuperClusterMesh : IClusterName
     /// <summary>Clusters that a reload has removed. Without this set they would be discovered again at once, since their servers dial this one.</summary>
     private readonly HashSet<string> _removed = new(StringComparer.Ordinal);
 
-    private readonly CurrentSettings _settings;
+    private readonly ReloadableSettings _settings;
     private readonly LocalInterest _interest;
     private readonly ReplyWays _ways;
     private readonly ClusterDescription _description;
@@ -41,7 +42,7 @@ public sealed class SuperClusterMesh : IClusterName
     private string[] _toldUrls = [];
     private bool _isStopping;
 
-    internal SuperClusterMesh(CurrentSettings settings, LocalInterest interest, ClusterDescription description, RouteMesh? routes)
+    internal SuperClusterMesh(ReloadableSettings settings, LocalInterest interest, ClusterDescription description, RouteMesh? routes)
     {
         (_settings, _interest, _ways, _description, _routes) = (settings, interest, interest.Ways!, description, routes);
         Calls = new ClusterCalls(this);
@@ -126,13 +127,14 @@ public sealed class SuperClusterMesh : IClusterName
         }
     }
 
-    /// <summary>Applies reloaded options. Removed clusters lose their connections, and so do servers whose login no longer holds.</summary>
+    /// <summary>Applies reloaded options. Removed clusters lose their connections, and so do servers whose login or certificate no longer holds.</summary>
     internal void Follow()
     {
         FollowConfigured();
-        foreach (var connection in Connections.Where(static connection => !connection.IsOutbound))
+        foreach (var connection in Connections)
         {
-            if (FindRefusal(connection.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, connection.Login!))
+            if (!IsTrusted(connection)
+                || (connection.Login is { } login && (FindRefusal(connection.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, login))))
             {
                 connection.CloseAfterFlush(ClosedReason.WrongGateway);
             }
@@ -189,7 +191,7 @@ public sealed class SuperClusterMesh : IClusterName
         lock (_gate)
         {
             _inbound.Add(connection);
-            if (_isStopping || FindRefusal(connection.Terms.Cluster) is not null)
+            if (_isStopping || FindRefusal(connection.Terms.Cluster) is not null || !IsTrusted(connection))
             {
                 connection.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
                 return;
@@ -225,6 +227,13 @@ public sealed class SuperClusterMesh : IClusterName
     {
         lock (_gate)
         {
+            // A reload since the handshake has missed this connection.
+            if (!IsTrusted(connection))
+            {
+                connection.CloseAfterFlush(ClosedReason.WrongGateway);
+                return;
+            }
+
             if (connection.IsClosed)
             {
                 return;
@@ -313,6 +322,11 @@ public sealed class SuperClusterMesh : IClusterName
             return [.. _inbound];
         }
     }
+
+    /// <summary>Whether the present settings of TLS accept the other server's certificate, or its lack of one.</summary>
+    private bool IsTrusted(ClusterConnection connection) =>
+        (connection.IsOutbound ? _settings.Now.FindClusterTls(connection.Terms.Cluster) : _settings.Now.SuperClusterTls) is not { } tls
+        || (connection.Tls is { } peer && tls.Keeps(peer));
 
     private bool MayDiscover(string name) => Options is { RejectsUnknown: false, IgnoresDiscovered: false } && IsName(name) && name != Name
         && !_removed.Contains(name) && _clusters.Count < Options.Clusters.Count + MaxDiscovered;

@@ -16,6 +16,14 @@ internal sealed class CertificateRules(TlsOptions options, ClusterOptions? clust
 {
     private readonly HashSet<string> _pinned = new(options.PinnedKeys, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>The hosts and the user of which a server's certificate must name one; null if it need not.</summary>
+    private HashSet<string>? Names => cluster is null || !(options.ChecksKnownUrls || options.MapUsers) ? null
+        : [.. cluster.Routes.Where(_ => options.ChecksKnownUrls).Select(static route => route.Host), "", options.MapUsers ? $"user {cluster.User}" : ""];
+
+    /// <summary>Whether these rules refuse a key or a name that the others accept.</summary>
+    public bool AreStricterThan(CertificateRules others) => (_pinned.Count > 0 && (others._pinned.Count == 0 || !_pinned.IsSupersetOf(others._pinned)))
+        || (Names is { } names && (others.Names is not { } former || !names.IsSupersetOf(former)));
+
     /// <summary>Why a peer that connects to this server is refused; null if it is accepted.</summary>
     /// <param name="certificate">The peer's certificate; null if it sent none.</param>
     /// <param name="chain">The chain from the certificate to a root.</param>

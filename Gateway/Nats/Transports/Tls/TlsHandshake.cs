@@ -113,6 +113,20 @@ public sealed class TlsHandshake
         return [.. chain.ChainElements.Select(static element => element.Certificate.ExportCertificatePem())];
     }
 
+    /// <summary>Whether these settings lack an authority, a key or a name that earlier ones accepted.</summary>
+    internal bool TrustsLessThan(TlsHandshake before) => !HasRootsOf(before) || _rules.AreStricterThan(before._rules);
+
+    /// <summary>
+    /// Whether a peer that was accepted under other settings may stay. The certificates that it sent besides its own are not kept. So after the removal of a
+    /// root, a peer whose chain needs them must connect again too.
+    /// </summary>
+    internal bool Keeps(TlsPeer peer)
+    {
+        var isKept = peer.Handshake == this || (peer.IsCalled ? _options.SkipVerify : !_options.AsksForCertificate) || AcceptsAgain(peer);
+        peer.Handshake = isKept ? this : peer.Handshake;
+        return isKept;
+    }
+
     /// <summary>Options for a handshake that this side begins; the caller may change them.</summary>
     /// <param name="host">Name or address that the peer's certificate must be for; null to skip the host name check.</param>
     public SslClientAuthenticationOptions Call(string? host) => Call(new TlsNames(host));
@@ -146,6 +160,30 @@ public sealed class TlsHandshake
         }
 
         return SslStreamCertificateContext.Create(certificate, isStapled ? others : chain, offline: !isStapled);
+    }
+
+    private bool HasRootsOf(TlsHandshake before) => _roots is null || before._roots is null
+        ? _roots == before._roots
+        : before._roots.All(root => _roots.Any(own => own.RawDataMemory.Span.SequenceEqual(root.RawDataMemory.Span)));
+
+    private bool AcceptsAgain(TlsPeer peer)
+    {
+        const SslPolicyErrors None = SslPolicyErrors.None;
+        using var certificate = peer.Certificate is null ? null : X509CertificateLoader.LoadCertificate(peer.Certificate);
+        return certificate is not null
+            && (peer.IsCalled ? _rules.RefuseCalled(certificate, chain: null, None) : _rules.RefuseCaller(certificate, chain: null, None)) is null
+            && (!ChecksChain(_options) || (ChecksChain(peer.Handshake._options) && HasRootsOf(peer.Handshake)) || LeadsToRoot(certificate));
+
+        bool ChecksChain(TlsOptions options) => peer.IsCalled ? !options.SkipVerify : options.RequiresValidCertificate;
+    }
+
+    /// <summary>A connection outlives its certificate, so times are not checked again.</summary>
+    private bool LeadsToRoot(X509Certificate2 certificate)
+    {
+        using var chain = new X509Chain { ChainPolicy = MakePolicy() };
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        return chain.Build(certificate);
     }
 
     private SslStreamCertificateContext Choose(string host, ClientHello hello)
