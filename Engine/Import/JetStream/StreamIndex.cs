@@ -19,6 +19,9 @@ internal sealed class StreamIndex
 
     public long Bytes { get; private init; }
 
+    /// <summary>The number of messages of the subject that has the most.</summary>
+    public ulong MostOfOneSubject { get; private set; }
+
     public ulong FirstSequence { get; private init; }
 
     public ulong LastSequence { get; private set; }
@@ -115,7 +118,9 @@ internal sealed class StreamIndex
             // The number of a subject's messages, and its first and last block. Early versions leave the last one out where it must be the same.
             if (!reader.Read(reader.ReadNumber()).IsEmpty)
             {
-                reader.SkipNumbers(reader.ReadNumber() > 1 || version >= 4 ? 2 : 1);
+                var count = reader.ReadNumber();
+                index.MostOfOneSubject = Math.Max(index.MostOfOneSubject, count);
+                reader.SkipNumbers(count > 1 || version >= 4 ? 2 : 1);
             }
         }
 

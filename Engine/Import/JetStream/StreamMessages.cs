@@ -211,19 +211,24 @@ public sealed class StreamMessages
 
     /// <summary>
     /// Finds blocks that were lost. nats-server removes a block without a trace when limits empty it, or with its last message. So only one counts that had
-    /// several messages, and that no limit explains.
+    /// several messages, and that no limit explains. Without newer messages, a limit on number or size explains it only if the index is above that limit,
+    /// which must then have been lowered since.
     /// </summary>
     private void FindMissingBlocks(JsonElement config)
     {
         var present = _blocks.Select(static block => block.Number).ToHashSet();
-        var oldest = _maxAge + config.Number("max_msgs") + config.Number("max_bytes") == 0 ? 0 : _blocks.FirstOrDefault()?.Number ?? long.MaxValue;
+        var oldest = _maxAge > 0 || IsAbove("max_msgs", (ulong)_index.Messages) || IsAbove("max_bytes", (ulong)_index.Bytes)
+            ? _blocks.FirstOrDefault()?.Number ?? long.MaxValue
+            : 0;
         var isCheckable = (_isIndexCurrent || (_index.End is { } end && !present.Any(number => number >= end.Block)))
-            && !_hasTtls && config.Number("max_msgs_per_subject") == 0;
+            && !_hasTtls && !IsAbove("max_msgs_per_subject", _index.MostOfOneSubject);
         var missing = _index.Blocks.Where(known => isCheckable && known.Key > oldest && known.Value.Messages > 1 && !present.Contains(known.Key));
         foreach (var (number, known) in missing)
         {
             _damage.Add(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {known.First} to {known.Last}"));
         }
+
+        bool IsAbove(string limit, ulong indexed) => config.Number(limit) is > 0 and var most && indexed > (ulong)most;
     }
 
     private void Raise(ulong sequence, long timestamp)

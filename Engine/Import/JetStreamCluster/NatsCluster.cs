@@ -22,6 +22,12 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     /// <summary>The one cluster of a super-cluster whose streams are read; null for all.</summary>
     public string? Region { get; init; }
 
+    /// <summary>Whether the <see cref="Region"/> is known to exist, so that it may be without streams.</summary>
+    public bool IsRegionKnown { get; init; }
+
+    /// <summary>The clusters whose streams are not read, since their own servers take them over.</summary>
+    public IReadOnlyCollection<string> OtherRegions { get; init; } = [];
+
     private bool IsComplete => servers.Count >= Size;
 
     /// <summary>The ids of the servers that a server has known as its cluster, its own included.</summary>
@@ -38,7 +44,26 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         }
     }
 
-    /// <exception cref="SourceException">The keys do not fit, the log of the metadata cannot be read, or the region has no streams.</exception>
+    /// <summary>Where the streams are, as far as one server knows; null if its log of the metadata cannot be read whole.</summary>
+    public static IReadOnlyList<StreamPlace>? FindPlaces(NatsDirectory server)
+    {
+        var isDamaged = false;
+        try
+        {
+            var alone = new NatsCluster([server], static (_, _, subject) => subject, _ => isDamaged = true, static _ => { });
+            var streams = alone.ReadAssignments().Assignments.Streams;
+            return isDamaged ? null : [.. streams.Select(static stream => PlaceOf(stream.Assignment))];
+        }
+        catch (SourceException)
+        {
+            // The takeover says so if it needs this log.
+            return null;
+        }
+
+        static StreamPlace PlaceOf(Assignment one) => new(one.Region, one.Peers, one.Peers.Count > Math.Max(1, one.Description.Config.Number("num_replicas")));
+    }
+
+    /// <exception cref="SourceException">The keys do not fit, the log of the metadata cannot be read, or the streams of the region are in doubt.</exception>
     public IEnumerable<NatsStream> ReadStreams()
     {
         var (assignments, current) = ReadAssignments();
@@ -58,7 +83,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             }
         }
 
-        return (Region is null ? assignments.Streams : OfRegion(assignments)).Select(Read);
+        return OfRegion(assignments).Select(Read);
     }
 
     /// <summary>
@@ -123,18 +148,27 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
 
     private IEnumerable<AssignedStream> OfRegion(Assignments assignments)
     {
-        var regions = assignments.Streams.ToLookup(static stream => stream.Assignment.Region, StringComparer.Ordinal);
-        if (!regions.Contains(Region!))
+        var regions = assignments.Streams.Select(static stream => stream.Assignment.Region).Distinct(StringComparer.Ordinal).ToList();
+        if (Region is not null && !IsRegionKnown && !regions.Contains(Region))
         {
-            throw new SourceException($"Cluster {Region} has no streams. Those that have some: {string.Join(", ", regions.Select(static one => one.Key))}.");
+            throw new SourceException($"Cluster {Region} has no streams. Those that have some: {string.Join(", ", regions)}.");
         }
 
-        foreach (var stream in assignments.Streams.Where(stream => stream.Assignment.Region != Region))
+        var byIsLeft = assignments.Streams.ToLookup(
+            stream => Region is null ? OtherRegions.Contains(stream.Assignment.Region) : stream.Assignment.Region != Region);
+        foreach (var stream in byIsLeft[true])
         {
-            note($"Stream {stream.Account} > {stream.Name} is left to cluster {stream.Assignment.Region}");
+            var name = $"Stream {stream.Account} > {stream.Name}";
+            if (servers.FirstOrDefault(server => server.Id is { } id && stream.Assignment.Peers.Contains(id)) is { } holder)
+            {
+                throw new SourceException($"{name} is of cluster {stream.Assignment.Region}, and has a replica in {holder.Name}. "
+                    + "Bring the directories of all regions to one machine, and run \"bayou import --region\" for each region.");
+            }
+
+            note($"{name} is left to cluster {stream.Assignment.Region}");
         }
 
-        return regions[Region!];
+        return byIsLeft[false];
     }
 
     /// <summary>Reads the furthest log of the metadata, and finds the servers that have all of it.</summary>
@@ -272,3 +306,9 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         public bool IsRecent(Assignment assignment) => Log is not null || Created >= assignment.Description.Created;
     }
 }
+
+/// <summary>Where nats-server has put a stream.</summary>
+/// <param name="Region">The name of its cluster; empty if the assignment has none.</param>
+/// <param name="Peers">The ids of its servers.</param>
+/// <param name="IsMoving">Whether it has more servers than replicas, so that some may be of another cluster.</param>
+public sealed record StreamPlace(string Region, IReadOnlyList<string> Peers, bool IsMoving);

@@ -5,6 +5,7 @@ using Bayou.Hosting.Stores;
 using Bayou.Import;
 using Bayou.Import.JetStream;
 using Bayou.Import.JetStreamCluster;
+using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Hosting.Takeover;
@@ -36,11 +37,6 @@ internal sealed class ClusterTakeover
     /// <summary>Describes this server to the others; the host must have it before its routes start.</summary>
     public IRouteInfoExtension Description => _peers;
 
-    /// <summary>
-    /// The files do not say in which cluster a server was. But a gateway, and more other servers than routes, suggest that some were in another.
-    /// </summary>
-    private bool MaySpanRegions => _options.Gateway.SuperCluster.IsUsed && _peers.Count - 1 > _options.Gateway.Cluster!.Routes.Count;
-
     /// <summary>Null unless the files are those of a server in a cluster, and this server is to be in one too.</summary>
     /// <exception cref="SourceException">The others could not tell which server this one is.</exception>
     public static ClusterTakeover? Of(ServerOptions options, LocalFiles files)
@@ -50,17 +46,42 @@ internal sealed class ClusterTakeover
             return null;
         }
 
-        return options.Gateway.ServerName is { Length: > 0 } name
-            ? new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without, RoomOf(options)))
-            : throw new SourceException($"{files.Name} is of a server in a cluster. Set the server_name that nats-server had, by which the others know it.");
+        if (options.Gateway.ServerName is not { Length: > 0 } name)
+        {
+            throw new SourceException($"{files.Name} is of a server in a cluster. Set the server_name that nats-server had, by which the others know it.");
+        }
+
+        var regions = options.Gateway.SuperCluster;
+        var places = regions.IsUsed ? NatsCluster.FindPlaces(new NatsDirectory(files, StoreTakeover.SecretsOf(options), static _ => { })) : null;
+        return new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without, RoomOf(options))
+        {
+            Homes = places is null ? null : ServerHomes.Of(places, regions),
+        });
     }
 
     /// <summary>Completes when this server may start: on the store that it has made, or on an empty one with which it joins.</summary>
     /// <param name="host">The services of a host that has the server's routes.</param>
     /// <param name="log">Takes what happens.</param>
     /// <param name="cancellation">Ends the takeover, and leaves no store.</param>
-    /// <exception cref="SourceException">The files are refused, or are those of a super-cluster.</exception>
+    /// <exception cref="SourceException">The files are refused, or are those of a region that cannot tell its streams.</exception>
     public async Task RunAsync(IServiceProvider host, TakeoverLog log, CancellationToken cancellation)
+    {
+        try
+        {
+            await TakePartAsync(host, log, cancellation);
+        }
+        catch (Exception exception) when (exception is SourceException or (IOException and not StoreInUseException) or UnauthorizedAccessException)
+        {
+            // Otherwise the others would only see that this server is gone, and advise to go on without it. Its routes are flushed when they close.
+            _peers.Refusal = exception.Message;
+            host.GetRequiredService<RouteMesh>().Announce();
+            throw;
+        }
+    }
+
+    private static long RoomOf(ServerOptions options) => new DriveInfo(new MissingFolders(options.Streaming.Directory).Base).AvailableFreeSpace;
+
+    private async Task TakePartAsync(IServiceProvider host, TakeoverLog log, CancellationToken cancellation)
     {
         var (mesh, time) = (host.GetRequiredService<RouteMesh>(), host.GetRequiredService<TimeProvider>());
         await using var target = new StagedStore(_options.Streaming.Directory);
@@ -74,12 +95,15 @@ internal sealed class ClusterTakeover
         while (await timer.WaitForNextTickAsync(cancellation) && _peers.Met is null)
         {
             var outlook = _peers.Look();
-            lackingSince = outlook.LacksServers && MaySpanRegions ? lackingSince ?? time.GetTimestamp() : null;
+
+            // A route that cannot be reached leads to a server of this cluster, which may be the missing one.
+            var isInVain = _options.Gateway.SuperCluster.IsUsed && outlook.MayWaitForOtherRegions && mesh.Survey().Failures.Count == 0;
+            lackingSince = isInVain ? lackingSince ?? time.GetTimestamp() : null;
             if (lackingSince is { } since && time.GetElapsedTime(since) >= RegionPatience)
             {
                 throw new SourceException(
                     $"Some of the {_peers.Count} servers that shared this JetStream have not come over the routes in a minute, and nothing was written. "
-                        + "A start cannot take over a super-cluster: bring the directories of all its servers to one machine, and run \"bayou import "
+                        + "Without them this region cannot be sure of its streams: bring the directories of all regions to one machine, and run \"bayou import "
                         + $"--region {_options.Gateway.SuperCluster.Name}\" with a --from for each. If they are all of this cluster, start them together.");
             }
 
@@ -120,15 +144,19 @@ internal sealed class ClusterTakeover
         log.Tell("The streams of the cluster have been taken over. This server joins it, and gets its replicas from there");
     }
 
-    private static long RoomOf(ServerOptions options) => new DriveInfo(new MissingFolders(options.Streaming.Directory).Base).AvailableFreeSpace;
-
     private async Task<bool> TryTakeOverAsync(
         TakeoverOutlook outlook, FileExchange exchange, StagedStore target, TakeoverLog log, CancellationToken cancellation)
     {
         try
         {
             IStoreFiles[] servers = [_files, .. outlook.Lenders.Keys.Select(server => exchange.FilesOf(server, cancellation))];
-            await new StoreTakeover(_options, log) { LenderRoom = outlook.Lenders }.RunAsync(servers, target, TakeoverOccasion.StartOfCluster, cancellation);
+            var takeover = new StoreTakeover(_options, log)
+            {
+                LenderRoom = outlook.Lenders,
+                OtherRegions = outlook.HasOtherRegions ? ServerHomes.OtherRegionsOf(_options.Gateway.SuperCluster) : [],
+                HasAllReplicas = !outlook.GivesUpServers,
+            };
+            await takeover.RunAsync(servers, target, TakeoverOccasion.StartOfCluster, cancellation);
             return true;
         }
         catch (TimeoutException exception)

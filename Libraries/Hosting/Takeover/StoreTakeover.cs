@@ -25,11 +25,17 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     /// <summary>The one cluster of a super-cluster whose streams are taken over; null for all.</summary>
     public string? Region { get; init; }
 
-    /// <summary>The keys with which the files may be encrypted.</summary>
-    private string[] Secrets =>
-        [.. ((string[])[options.Gateway.JetStream.EncryptionKey, options.Gateway.JetStream.PreviousKey]).Where(static key => key.Length > 0)];
+    /// <inheritdoc cref="NatsCluster.OtherRegions"/>
+    public IReadOnlyCollection<string> OtherRegions { get; init; } = [];
+
+    /// <summary>Whether the servers that are not read are known to have none of the streams that are taken over.</summary>
+    public bool HasAllReplicas { get; init; }
 
     private long Now => UnixTime.ToNanoseconds(_time.GetUtcNow());
+
+    /// <summary>The keys with which the files may be encrypted.</summary>
+    public static string[] SecretsOf(ServerOptions server) =>
+        [.. ((string[])[server.Gateway.JetStream.EncryptionKey, server.Gateway.JetStream.PreviousKey]).Where(static key => key.Length > 0)];
 
     /// <summary>Takes over the files of a server alone into the server's directory.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
@@ -152,8 +158,13 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             return only.ReadStreams();
         }
 
-        var cluster = new NatsCluster(servers, Map, Report, log.Warn) { Region = Region };
-        if (servers.Count < cluster.Size)
+        var cluster = new NatsCluster(servers, Map, Report, log.Warn)
+        {
+            Region = Region,
+            IsRegionKnown = Region == options.Gateway.SuperCluster.Name,
+            OtherRegions = OtherRegions,
+        };
+        if (servers.Count < cluster.Size && !HasAllReplicas)
         {
             var lack = $"The cluster had {cluster.Size} servers, and {servers.Count} are read. Streams and messages that only the others had will be missing";
             if (occasion == TakeoverOccasion.StartOfCluster)
@@ -172,10 +183,13 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private TakeoverPlan MakePlan(IReadOnlyList<IStoreFiles> servers, TakeoverOccasion occasion, CancellationToken cancellation)
     {
         log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report) { Id = IdOf(files, occasion) })], occasion);
+        var streams = Read([.. servers.Select(files => new NatsDirectory(files, SecretsOf(options), Report) { Id = IdOf(files, occasion) })], occasion);
         var lenders = servers.Where(static files => files is not LocalFiles).Select(static files => files.Name).ToList();
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
-        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report) { IsOneRegion = Region is not null };
+        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report)
+        {
+            IsOneRegion = Region is not null || OtherRegions.Count > 0,
+        };
         foreach (var stream in streams)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -12,6 +12,10 @@ namespace Bayou.Hosting.Takeover;
 /// of them the operator has given up, and which one it expects to take over: among the rest, the one with the most room on its disk. That one begins when all
 /// the rest are there and expect it. They must be a majority, so two parts of a cluster never both begin. Any thread.
 /// </summary>
+/// <remarks>
+/// No route leads to another region of a super-cluster, so each region takes over its own streams. It must be sure to know them all: either half of all
+/// servers are there, which have every committed entry of the metadata among them, or every absent one is known to be of another region.
+/// </remarks>
 /// <param name="name">This server's name.</param>
 /// <param name="peers">The ids of the servers that nats-server has known here.</param>
 /// <param name="without">Names or ids of the servers to go on without.</param>
@@ -22,9 +26,14 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     private const string WithoutKey = "without";
     private const string ReaderKey = "reader";
     private const string RoomKey = "room";
+    private const string HomesKey = "homes";
+    private const string RefusalKey = "refusal";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Word> _heard = new(StringComparer.Ordinal);
+
+    /// <summary>The reasons of the servers that have refused, by their names. They outlast the routes, until such a server is back.</summary>
+    private readonly SortedDictionary<string, string> _refusals = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, string> _likelyNames = Enumerable.Range(0, 100)
         .Select(number => string.Create(CultureInfo.InvariantCulture, $"{name.TrimEnd([.. "0123456789"])}{number}"))
@@ -44,6 +53,12 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     /// <summary>The id of the server that this one has last told the others it expects.</summary>
     public string Announced { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = "";
 
+    /// <summary>Why this server refuses the takeover and ends; empty if it does not.</summary>
+    public string Refusal { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = "";
+
+    /// <summary>The homes of the servers that have streams, by their ids; null without a gateway, or if this server cannot tell.</summary>
+    public IReadOnlyDictionary<string, ServerHome>? Homes { get; init; }
+
     public JsonObject Describe() => new()
     {
         [PeerDescription.TakeoverKey] = new JsonObject
@@ -52,6 +67,8 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             [WithoutKey] = new JsonArray([.. without.Select(static server => JsonValue.Create(server))]),
             [ReaderKey] = Announced,
             [RoomKey] = freeBytes,
+            [HomesKey] = Homes is null ? null : new JsonObject(Homes.Select(static home => KeyValuePair.Create(home.Key, (JsonNode?)(int)home.Value))),
+            [RefusalKey] = Refusal,
         },
     };
 
@@ -63,7 +80,12 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is { } word)
             {
                 var (room, reader) = (PeerDescription.NumberOf(word, RoomKey), PeerDescription.TextOf(word, ReaderKey) ?? "");
-                _heard[peer.ServerId] = new Word(peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), room, reader);
+                _heard[peer.ServerId] = new Word(peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), room, reader, HomesOf(word));
+                _refusals.Remove(peer.ServerName);
+                if (PeerDescription.TextOf(word, RefusalKey) is { Length: > 0 } refusal)
+                {
+                    _refusals[peer.ServerName] = refusal;
+                }
             }
         }
     }
@@ -80,23 +102,43 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     {
         lock (_gate)
         {
-            List<Word> words = [.. _heard.Values, new Word(name, peers, without, freeBytes, Reader: null)];
+            List<Word> words = [.. _heard.Values, new Word(name, peers, without, freeBytes, Reader: null, Homes)];
             var names = words.DistinctBy(static word => word.Name).ToDictionary(static word => ImportedSettings.IdOf(word.Name), static word => word.Name);
+            var homes = words.TrueForAll(static word => word.Homes is not null) ? ServerHomes.Merge(words.SelectMany(static word => word.Homes!)) : null;
             var all = words.SelectMany(static word => word.Peers).Union(names.Keys).Order(StringComparer.Ordinal).ToList();
+            var near = all.FindAll(id => names.ContainsKey(id) || HomeOf(id) != ServerHome.Elsewhere);
             var givenUp = words.SelectMany(static word => word.Without).ToList();
-            var needed = all.Except(givenUp).Except(givenUp.Select(ImportedSettings.IdOf)).ToList();
-            var reader = needed.MaxBy(RoomOf) ?? "";
+            var left = near.Except(givenUp).Except(givenUp.Select(ImportedSettings.IdOf)).ToList();
+            var (presentCount, givesUp) = (left.Count(names.ContainsKey), left.Count < near.Count);
+            var knowsAllStreams = homes is not null && presentCount * 2 >= all.Count && (!givesUp || presentCount * 2 > near.Count);
+            var holders = left.FindAll(id => HomeOf(id) > ServerHome.Elsewhere);
+            var needed = knowsAllStreams ? left.FindAll(id => names.ContainsKey(id) || holders.Contains(id)) : left;
+
+            // A server without streams may come while the reader is at work, and must not change the choice.
+            var reader = (holders.Count > 0 ? holders : needed).MaxBy(RoomOf) ?? "";
             var missing = needed.Except(names.Keys).ToList();
+            var ownMissing = homes is null ? missing : missing.FindAll(id => HomeOf(id) == ServerHome.Here);
             var present = string.Join(", ", names.Values.Order(StringComparer.Ordinal));
-            var obstacle = needed.Count * 2 <= all.Count ? $"for a majority of the {all.Count} servers: takeover {{ without }} leaves only {needed.Count}"
-                : missing.Count > 0 ? $"for {string.Join(" and ", missing.Select(GuessName))} to start as Bayou; here are {present}. To go on without a "
+            var refuser = _refusals.Keys.FirstOrDefault(server => needed.Contains(ImportedSettings.IdOf(server)));
+            var lacksMajority = left.Count * 2 <= near.Count;
+            var obstacle = refuser is not null ? $"for {refuser} to start again, since it has refused the takeover: {_refusals[refuser]}"
+                : lacksMajority ? $"for a majority of the {near.Count} servers: takeover {{ without }} leaves only {left.Count}"
+                : ownMissing.Count > 0 ? $"for {string.Join(" and ", ownMissing.Select(GuessName))} to start as Bayou; here are {present}. To go on without a "
                     + "server that is lost, set bayou { takeover { without: [ NAME ] } }"
+                : missing.Count > 0 ? $"for {string.Join(" and ", missing.Select(GuessName))}, whose region is not known, to start as Bayou; here are {present}"
                 : names[reader] != name ? $"for {names[reader]}, which takes over the files of all servers"
                 : words.Exists(word => word.Reader is { } other && other != reader && needed.Contains(ImportedSettings.IdOf(word.Name)))
                     ? "for the servers to find each other"
                 : null;
             var lenders = needed.Where(id => obstacle is null && id != reader).ToDictionary(id => names[id], RoomOf, StringComparer.Ordinal);
-            return new TakeoverOutlook(reader, obstacle, lenders) { LacksServers = missing.Count > 0 || needed.Count * 2 <= all.Count };
+            return new TakeoverOutlook(reader, obstacle, lenders)
+            {
+                MayWaitForOtherRegions = refuser is null && (lacksMajority || missing.Count > 0) && !missing.Exists(id => HomeOf(id) == ServerHome.Here),
+                HasOtherRegions = homes?.ContainsValue(ServerHome.Elsewhere) == true,
+                GivesUpServers = givesUp,
+            };
+
+            ServerHome HomeOf(string id) => homes?.GetValueOrDefault(id) ?? ServerHome.Unknown;
 
             long RoomOf(string id) => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0;
         }
@@ -121,7 +163,13 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
         ? [.. list.EnumerateArray().Where(static item => item.ValueKind == JsonValueKind.String).Select(static item => item.GetString()!)]
         : [];
 
-    private sealed record Word(string Name, IReadOnlyList<string> Peers, IReadOnlyList<string> Without, long FreeBytes, string? Reader);
+    private static Dictionary<string, ServerHome>? HomesOf(JsonElement word) => PeerDescription.Find(word, HomesKey, JsonValueKind.Object) is { } homes
+        ? ServerHomes.Merge(homes.EnumerateObject().Select(home => KeyValuePair.Create(home.Name, (ServerHome)PeerDescription.NumberOf(homes, home.Name))))
+        : null;
+
+    private sealed record Word(
+        string Name, IReadOnlyList<string> Peers, IReadOnlyList<string> Without, long FreeBytes, string? Reader,
+        IReadOnlyDictionary<string, ServerHome>? Homes);
 }
 
 /// <summary>How far the servers are with their takeover.</summary>
@@ -130,8 +178,14 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
 /// <param name="Lenders">Then, the names of the other servers whose files it is to read, each with the room on its disk.</param>
 internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyDictionary<string, long> Lenders)
 {
-    /// <summary>Whether the obstacle is that too few of nats-server's servers are there.</summary>
-    public bool LacksServers { get; init; }
+    /// <summary>Whether too few of nats-server's servers are there, and none of the missing ones is known to be of this cluster.</summary>
+    public bool MayWaitForOtherRegions { get; init; }
+
+    /// <summary>Whether some streams are of other regions.</summary>
+    public bool HasOtherRegions { get; init; }
+
+    /// <summary>Whether the operator has given up a server that may have streams of this cluster.</summary>
+    public bool GivesUpServers { get; init; }
 }
 
 /// <summary>A cluster of Bayou on the same routes.</summary>

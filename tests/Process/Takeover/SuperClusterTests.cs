@@ -31,6 +31,15 @@ public sealed class SuperClusterTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fleet.DisposeAsync();
 
     [Fact]
+    public async Task Regions_take_over_their_own_streams_at_their_start_and_serve_the_streams_of_both()
+    {
+        var sites = _fleet.Sites[..4];
+        await FillAsync(sites, Regions);
+        await Task.WhenAll(sites.Select(site => _fleet.KeepAsync(site.StartBayouAsync())));
+        await AssertServedAsync(sites);
+    }
+
+    [Fact]
     public async Task Regions_start_on_their_imported_stores_and_serve_the_streams_of_both()
     {
         var sites = _fleet.Sites[..4];
@@ -46,6 +55,41 @@ public sealed class SuperClusterTests : IAsyncDisposable
         Directory.Delete(sites[1].Store, recursive: true);
         await Task.WhenAll(_fleet.KeepAsync(sites[0].StartBayouAsync()), _fleet.KeepAsync(sites[2].StartBayouAsync()));
         await Task.WhenAll(_fleet.KeepAsync(sites[1].StartBayouAsync()), _fleet.KeepAsync(sites[3].StartBayouAsync()));
+        await AssertServedAsync(sites);
+    }
+
+    /// <summary>
+    /// The region east does not know the name of the other one. The server that must go on waiting begins first, so its minute is over too when east gives up.
+    /// </summary>
+    [Fact]
+    public async Task Start_gives_up_on_streams_of_an_unknown_region_but_waits_on_for_a_single_cluster_with_a_gateway()
+    {
+        await Task.WhenAll(FillAsync(_fleet.Sites[..4], Regions), FillAsync(_fleet.Sites[4..], ["apart"]));
+        await using var waiting = _fleet.Sites[4].BeginBayou();
+        await waiting.WaitForLogAsync("waiting for n5 to start as Bayou");
+
+        foreach (var file in _fleet.Sites[..2].Select(static site => site.Configuration))
+        {
+            var text = await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken);
+            await File.WriteAllTextAsync(file, text.Replace("name: west", "name: north", StringComparison.Ordinal), TestContext.Current.CancellationToken);
+        }
+
+        await using var first = _fleet.Sites[0].BeginBayou();
+        await using var second = _fleet.Sites[1].BeginBayou();
+        Assert.Equal(1, await await Task.WhenAny(first.ExitAsync(), second.ExitAsync()));
+        await Task.WhenAll(first.WaitForLogAsync("bayou import --region east"), second.WaitForLogAsync("bayou import --region east"));
+        Assert.False(File.Exists(Path.Combine(_fleet.Sites[0].Store, "IDENT.a")));
+
+        Assert.True(waiting.IsRunning, waiting.Log);
+        await _fleet.KeepAsync(_fleet.Sites[5].StartBayouAsync());
+        await waiting.ReadyAsync();
+        await using var client = await NatsConnection.ConnectAsync(waiting.Port);
+        await Client.UntilAsync(async () => await client.TryAsync("$JS.API.STREAM.INFO.apart") is { } info && info.TryGetProperty("state", out _));
+        Assert.Equal(2, (await client.StateOfAsync("apart")).Number("messages"));
+    }
+
+    private static async Task AssertServedAsync(Site[] sites)
+    {
         foreach (var (number, region) in Regions.Index())
         {
             // A client of the other region asks.
@@ -57,27 +101,6 @@ public sealed class SuperClusterTests : IAsyncDisposable
             Assert.Equal(3, (await client.StoreAsync($"{region}.a", "third")).Number("seq"));
             Assert.Equal(["second", "third"], (await client.PullAsync(region, "worker", 2)).Select(static message => message.Text));
         }
-    }
-
-    /// <summary>The server that must go on waiting begins first, so its minute is over too when the other one gives up.</summary>
-    [Fact]
-    public async Task Start_gives_up_on_a_super_cluster_but_waits_on_for_a_single_cluster_with_a_gateway()
-    {
-        await Task.WhenAll(FillAsync(_fleet.Sites[..4], Regions), FillAsync(_fleet.Sites[4..], ["apart"]));
-        await using var waiting = _fleet.Sites[4].BeginBayou();
-        await waiting.WaitForLogAsync("waiting for n5 to start as Bayou");
-
-        await using var refused = _fleet.Sites[0].BeginBayou();
-        Assert.Equal(1, await refused.ExitAsync());
-        Assert.Contains("bayou import --region east", refused.Log, StringComparison.Ordinal);
-        Assert.False(File.Exists(Path.Combine(_fleet.Sites[0].Store, "IDENT.a")));
-
-        Assert.True(waiting.IsRunning, waiting.Log);
-        await _fleet.KeepAsync(_fleet.Sites[5].StartBayouAsync());
-        await waiting.ReadyAsync();
-        await using var client = await NatsConnection.ConnectAsync(waiting.Port);
-        await Client.UntilAsync(async () => await client.TryAsync("$JS.API.STREAM.INFO.apart") is { } info && info.TryGetProperty("state", out _));
-        Assert.Equal(2, (await client.StateOfAsync("apart")).Number("messages"));
     }
 
     /// <summary>Lets nats-servers make a stream in each cluster, with two messages and a consumer that has acknowledged the first, and stops them.</summary>

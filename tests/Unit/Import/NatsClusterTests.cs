@@ -6,6 +6,7 @@ using Bayou.Hosting.Takeover;
 using Bayou.Import;
 using Bayou.Import.JetStream;
 using Bayou.Import.JetStreamCluster;
+using Bayou.Unit.Silo;
 using Xunit;
 using static Bayou.Unit.Import.NatsFiles;
 
@@ -115,11 +116,32 @@ public sealed class NatsClusterTests
         Assert.Equal("Stream $G > T is left to cluster west", Assert.Single(_notes));
         Assert.EndsWith("east, west.", Assert.Throws<SourceException>(() => ReadRegion("eats")).Message, StringComparison.Ordinal);
 
+        // A start leaves a stream to another region only if none of its own servers has a replica.
+        Assert.Equal("S", Assert.Single(Start("c")).Name);
+        Assert.Contains("T is of cluster west, and has a replica", Assert.Throws<SourceException>(() => Start("a")).Message, StringComparison.Ordinal);
+        Assert.Equal([("east", true), ("west", true)], NatsCluster.FindPlaces(server.Open())!.Select(static place => (place.Region, place.IsMoving)));
+
+        IEnumerable<NatsStream> Start(string id) =>
+            new NatsCluster([new(server, [], _damage.Add) { Id = id }], static (_, _, subject) => subject, _damage.Add, _notes.Add) { OtherRegions = ["west"] }
+                .ReadStreams();
+
         static byte[] Placed(string stream, string region) => Entry(
             Operation.AssignStream, Assigned.Replace("\"SG\"", $"\"SG\",\"cluster\":\"{region}\"") + $$""" "stream":{"name":"{{stream}}"} }""");
 
         IEnumerable<NatsStream> ReadRegion(string region) =>
             new NatsCluster([server.Open()], static (_, _, subject) => subject, _damage.Add, _notes.Add) { Region = region }.ReadStreams();
+    }
+
+    [Fact]
+    public async Task RegionWithoutStreams_IsTakenOver_IfTheConfigurationNamesIt()
+    {
+        var options = Loading.Options("jetstream {}, server_name: n1, gateway { name: north, port: 7222 }");
+        await RunAsync("north");
+        Assert.Contains(_notes, static line => line.StartsWith("Found 0 streams", StringComparison.Ordinal));
+        await Assert.ThrowsAsync<SourceException>(() => RunAsync("nroth"));
+
+        Task RunAsync(string region) => new StoreTakeover(options, new TakeoverLog(_notes.Add, _notes.Add)) { Region = region }
+            .RunAsync([Server("n1", stored: []), Server("n2", stored: [])], target: null, TakeoverOccasion.Command, TestContext.Current.CancellationToken);
     }
 
     /// <summary>A restore, or a repeated create, leaves a folder that is older than its assignment.</summary>

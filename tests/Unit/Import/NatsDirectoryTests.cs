@@ -81,6 +81,20 @@ public sealed class NatsDirectoryTests
         Assert.Equal(reason, Assert.Single(files.Damage).Reason);
     }
 
+    [Theory]
+    [InlineData(""","max_msgs_per_subject":1""", true)]
+    [InlineData(""","max_msgs":6""", true)]
+    [InlineData(""","max_bytes":1000""", true)]
+    [InlineData(""","max_msgs":3""", false)]
+    [InlineData(""","max_age":1000""", false)]
+    public void MissingBlock_IsDamage_UnlessALimitCanHaveRemovedItSinceTheIndex(string limit, bool isDamage)
+    {
+        var files = Stopped().WithStream(limit);
+        files.Files.Remove($"{NatsFiles.Stream}/msgs/1.blk");
+        files.ReadSequences();
+        Assert.Equal(isDamage ? 1 : 0, files.Damage.Count);
+    }
+
     [Fact]
     public void AtomicBatchWithoutItsEnd_IsLeftOut()
     {
