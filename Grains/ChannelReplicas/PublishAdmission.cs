@@ -50,12 +50,9 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     public ReplicaUnavailability? Refuse(PublishProposal proposal)
     {
         ReplicaUnavailability? reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
-            : services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
-            : SequenceGaps.ArePlaceholders(proposal.Header) ? null
-            : !channel.Room.Fits(proposal.Header) ? ReplicaUnavailability.ServerFull
-            : channel.Quota?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
-            : null;
+            : FindLackOfRoom(proposal.Header) is var lack && channel.Room.Takes(proposal.Header, hasRoom: lack is null) ? null
+            : lack;
         if (reason is not null)
         {
             OnDecided(proposal.Header);
@@ -107,6 +104,12 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         return batch.TryReadAt(ref offset, 0, out var first) && MessageSchedule.IsDelayed(first) && batch.ProducerId != 0
             && (channel.Stream is not { AllowsSchedules: true } || channel.RemovesAcknowledged);
     }
+
+    private ReplicaUnavailability? FindLackOfRoom(in RecordBatch batch) => services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
+        : SequenceGaps.ArePlaceholders(batch) ? null
+        : !channel.Room.Fits(batch.Bytes.Length) ? ReplicaUnavailability.ServerFull
+        : channel.Quota?.TryTake(batch.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
+        : null;
 
     private ForgetOrigins? SilentProducers()
     {

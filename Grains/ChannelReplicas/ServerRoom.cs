@@ -19,7 +19,7 @@ internal sealed class ServerRoom
     /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
     private const string MqttSessionsSubject = "$MQTT.sessions";
 
-    /// <summary>Bytes beyond a server's limit that new sessions of MQTT may take, so that a device can still connect and fetch its messages.</summary>
+    /// <summary>Bytes by which new sessions of MQTT may grow their stream while there is no room, so that devices can still connect.</summary>
     private const long SessionReserveBytes = 1 << 20;
 
     private long _fileBytes;
@@ -46,6 +46,9 @@ internal sealed class ServerRoom
         private bool _holdsSessions;
         private bool _isReleased;
         private long _bytes;
+
+        /// <summary>The stream's bytes when sessions first found no room; null while there is room.</summary>
+        private long? _bytesWhenFull;
 
         /// <summary>Whether the stream's other servers have room for more bytes in memory storage, or in file storage.</summary>
         public Func<bool, long, bool> FitsElsewhere { get; init; } = static (_, _) => true;
@@ -80,8 +83,14 @@ internal sealed class ServerRoom
         public bool Fits(long bytes) => _stream is not { } stream
             || (stream.MaxBytes <= 0 ? HasRoom(bytes) : MakesRoom(stream, bytes) || HasRoom(Math.Min(bytes, stream.MaxBytes - _bytes)));
 
-        /// <summary>The same for a published batch.</summary>
-        public bool Fits(in RecordBatch batch) => Fits(batch.Bytes.Length) || (_holdsSessions && FitsAsSessions(batch));
+        /// <summary>Whether a published batch is taken. MQTT must save its sessions without room too, or their messages would never be removed.</summary>
+        /// <param name="batch">The batch.</param>
+        /// <param name="hasRoom">Whether the disk, the servers and the account all have room for it.</param>
+        public bool Takes(in RecordBatch batch, bool hasRoom)
+        {
+            _bytesWhenFull = hasRoom ? null : _bytesWhenFull ?? _bytes;
+            return hasRoom || (_holdsSessions && FitsAsSessions(batch));
+        }
 
         /// <summary>
         /// Whether the bytes push out old messages at the stream's own limit. It is never exactly at that limit, so it may still grow by less than one batch.
@@ -90,7 +99,6 @@ internal sealed class ServerRoom
 
         private bool HasRoom(long bytes) => !(bytes > room.LeftBytes(_isInMemory)) && FitsElsewhere(_isInMemory, bytes);
 
-        /// <summary>MQTT must save the progress of its sessions on a full server too, or their messages would never be removed.</summary>
         private bool FitsAsSessions(in RecordBatch batch)
         {
             var areKnown = true;
@@ -104,7 +112,7 @@ internal sealed class ServerRoom
                 areKnown &= PublishHeaders.Read(record.Headers).ExpectedLastSubjectSequence > 0;
             }
 
-            return areKnown || HasRoom(batch.Bytes.Length - SessionReserveBytes);
+            return areKnown || _bytes + batch.Bytes.Length <= _bytesWhenFull + SessionReserveBytes;
         }
     }
 }

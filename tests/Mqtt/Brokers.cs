@@ -96,6 +96,7 @@ public sealed class SharedServer : MqttServer
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
               BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }
+              TIGHT { jetstream { max_file: 200KB }, users: [ { user: tight, password: t } ] }
               BARE { users: [ { user: bare, password: b } ] }
             }
             """.Replace("LONG", LongPassword, StringComparison.Ordinal);

@@ -13,6 +13,37 @@ namespace Bayou.MqttTests;
 public sealed class OwnStreamTests(SharedServer server)
 {
     [Fact]
+    public async Task Devices_connect_to_a_full_account_and_fetch_the_messages_that_fill_it()
+    {
+        var hello = Hello.Lasting() with { Login = ("tight", "t") };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync("command", 1);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        var payload = new string('x', 90_000);
+        await publisher.PublishAsync("command", payload);
+        await publisher.PublishAsync("command", payload);
+        await using var nats = await server.ConnectNatsAsync("tight:t@");
+        var jetStream = nats.CreateJetStreamContext();
+        await jetStream.CreateStreamAsync(new StreamConfig("REST", ["rest"]));
+        foreach (var size in (int[])[2000, 50])
+        {
+            while ((await jetStream.PublishAsync("rest", new byte[size])).Error is null)
+            {
+                // Takes the last room.
+            }
+        }
+
+        await publisher.SendAsync(publisher.EncodePublish("command", payload, qos: 1, id: 1));
+        await publisher.PingAsync();
+        using var plug = await ConnectAsync(server.Port, new Hello { Id = new string('p', 2000), Login = hello.Login });
+        await plug.SubscribeAsync("other", 1);
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal((payload, payload, payload), (await second.TakeAsync(), await second.TakeAsync(), await second.TakeAsync()));
+        await publisher.ExpectAckAsync(PubAck, 1);
+    }
+
+    [Fact]
     public async Task A_will_that_finds_no_room_is_stored_later_unless_its_topic_has_a_newer_value()
     {
         var hello = new Hello { Login = ("wills", "w") };
