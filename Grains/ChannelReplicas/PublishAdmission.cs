@@ -49,7 +49,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     /// <summary>As the leader: why a client's batch is refused now; null if it is accepted.</summary>
     public ReplicaUnavailability? Refuse(PublishProposal proposal)
     {
-        ReplicaUnavailability? reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
+        var reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
             : FindLackOfRoom(proposal.Header) is var lack && channel.Room.Takes(proposal.Header, hasRoom: lack is null) ? null
             : lack;
