@@ -60,6 +60,11 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
             return _machine;
         }
 
+        foreach (var (source, position) in messages.Sources.Positions.Where(static saved => !CopyMarks.IsMark(saved.Key)))
+        {
+            _sources[source] = position;
+        }
+
         var (windowStart, bytes) = (UnixTime.Add(now, -stream.Settings.DuplicateWindow), 0L);
         _expired = messages.Read(
             now,
@@ -102,7 +107,8 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     private RecordFault Take(in BlockRecord record, bool isGone, long windowStart)
     {
         var headers = SenderHeader.Distrust(record.Headers);
-        if (stream.Settings.Sources.Length > 0 && SourceHeader.TryRead(headers, out var source, out var position))
+        if (stream.Settings.Sources.Length > 0 && SourceHeader.TryRead(headers, out var source, out var position)
+            && stream.Source.Messages!.Sources is var saved && (record.Sequence >= saved.Next || !saved.Positions.ContainsKey(source)))
         {
             _sources[source] = position;
         }

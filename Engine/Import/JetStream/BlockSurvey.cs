@@ -7,7 +7,7 @@ namespace Bayou.Import.JetStream;
 
 /// <summary>
 /// Finds the deleted messages of a stream whose index is out of date. It takes the blocks from the newest to the oldest, since all that deletes a message
-/// comes after it: a tombstone, a purge, or newer messages that push it over a limit.
+/// comes after it: a tombstone, a purge, a rollup, or newer messages that push it over a limit.
 /// </summary>
 internal sealed class BlockSurvey
 {
@@ -17,7 +17,10 @@ internal sealed class BlockSurvey
     private readonly long _maxBytes;
     private readonly long _maxPerSubject;
     private readonly bool _refusesPerSubject;
+    private readonly bool _hasRollups;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _rolledUp = new(StringComparer.Ordinal);
+    private bool _isAllRolledUp;
     private ulong _cutBatchAt;
     private byte[]? _cutBatch;
     private ulong _previous = ulong.MaxValue;
@@ -30,7 +33,7 @@ internal sealed class BlockSurvey
     public BlockSurvey(JsonElement config, SequenceBits deleted, LoggedChanges? changes, ulong cutBatchAt)
     {
         (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges.ConvertAll(static purge => purge.Copy()) ?? [], cutBatchAt);
-        _refusesPerSubject = config.Flag("discard_new_per_subject");
+        (_refusesPerSubject, _hasRollups) = (config.Flag("discard_new_per_subject"), config.Flag("allow_rollup_hdrs"));
         (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
         changes?.Deleted.ForEach(deleted.Add);
     }
@@ -61,13 +64,18 @@ internal sealed class BlockSurvey
         for (var place = block.Count - 1; place >= 0; place--)
         {
             var record = block[place];
-            if (!record.IsMessage || record.Sequence < first || record.Sequence > UpTo || record.Sequence == _previous || _deleted.Contains(record.Sequence))
+            if (!record.IsMessage || record.Sequence < first || record.Sequence > UpTo || record.Sequence == _previous)
             {
                 continue;
             }
 
             _previous = record.Sequence;
-            if (IsOfCutBatch(record) || IsPurged(record) || IsOverLimit(record))
+            if (_deleted.Contains(record.Sequence))
+            {
+                // A rollup holds even if its own message is gone.
+                _ = IsRolledUp(record);
+            }
+            else if (IsOfCutBatch(record) || (IsRolledUp(record) | IsPurged(record)) || IsOverLimit(record))
             {
                 _deleted.Add(record.Sequence);
             }
@@ -90,6 +98,24 @@ internal sealed class BlockSurvey
         var isOfIt = !id.IsEmpty && HeaderLines.Find(record.Headers, "Nats-Batch-Commit"u8).IsEmpty && id.SequenceEqual(_cutBatch ??= id.ToArray());
         _cutBatchAt = isOfIt ? _cutBatchAt - 1 : 0;
         return isOfIt;
+    }
+
+    /// <summary>
+    /// Whether a newer rollup covers a message, and notes the message's own. nats-server writes no tombstone for one that a limit had dropped before.
+    /// </summary>
+    private bool IsRolledUp(in BlockRecord record)
+    {
+        if (!_hasRollups || _isAllRolledUp)
+        {
+            return _isAllRolledUp;
+        }
+
+        var text = record.Subject.Length <= 256 ? stackalloc char[record.Subject.Length] : new char[record.Subject.Length];
+        Encoding.Latin1.GetChars(record.Subject, text);
+        var subjects = _rolledUp.GetAlternateLookup<ReadOnlySpan<char>>();
+        var rollup = HeaderLines.Find(record.Headers, "Nats-Rollup"u8);
+        _isAllRolledUp = Ascii.EqualsIgnoreCase(rollup, "all"u8);
+        return Ascii.EqualsIgnoreCase(rollup, "sub"u8) ? !subjects.Add(text) : subjects.Contains(text);
     }
 
     private bool IsPurged(in BlockRecord record)

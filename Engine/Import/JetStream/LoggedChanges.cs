@@ -28,7 +28,7 @@ internal sealed class LoggedChanges(string stream, ulong last)
         (LastSequence, LastTimestamp) = (LastSequence + 1, timestamp);
     }
 
-    /// <summary>The deletions and purges alone. Rollups, which are the literal purges, go with their messages.</summary>
+    /// <summary>The deletions and purges alone. The ends of schedules, which are the literal purges, go with their messages.</summary>
     public LoggedChanges WithoutMessagesAfter(ulong sequence)
     {
         var rest = new LoggedChanges(stream, sequence);

@@ -3,7 +3,7 @@ using Bayou.Import.Blocks;
 namespace Bayou.Import.JetStream;
 
 /// <summary>
-/// Reads the directory of one nats-server, of versions 2.9 to 2.14.
+/// Reads the directory of one nats-server, of versions 2.9 to 2.15.
 /// <code>
 ///   ACCOUNT/streams/STREAM/meta.inf             settings; beside it their checksum, and the key of an encrypted stream
 ///   ACCOUNT/streams/STREAM/msgs/N.blk           messages

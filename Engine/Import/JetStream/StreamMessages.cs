@@ -36,7 +36,10 @@ public sealed class StreamMessages
         }
 
         FindEnd();
+        Sources = SavedSources.Read(folder, _damage.Add);
     }
+
+    public SavedSources Sources { get; }
 
     /// <summary>The highest sequence that the stream has given, whether or not its message is still there.</summary>
     public ulong LastSequence { get; private set; }

@@ -113,11 +113,14 @@ internal sealed record AssignedStream(string Account, string Name, Assignment As
     public bool HasChangedLimits { get; init; }
 }
 
-/// <summary>The settings of a stream or a consumer, and its Raft group, which has a log only if it has several peers.</summary>
+/// <summary>The settings of a stream or a consumer, and its Raft group.</summary>
 internal sealed record Assignment(Description Description, string Group, IReadOnlyList<string> Peers)
 {
     /// <summary>The name of the cluster that has the group.</summary>
     public string Region { get; private init; } = "";
+
+    /// <summary>A group of one peer has no log, unless 2.15 is giving it more peers or moving it.</summary>
+    public bool HasLog { get => field || Peers.Count > 1; private init; }
 
     public static Assignment Of(JsonElement fields, string settings) => new(
         new Description(fields.Field(settings), fields.Time("created")),
@@ -125,5 +128,6 @@ internal sealed record Assignment(Description Description, string Group, IReadOn
         [.. fields.Field("group").Field("peers").Items().Select(static peer => peer.ValueKind == JsonValueKind.String ? peer.GetRawText()[1..^1] : "")])
     {
         Region = fields.Field("group").Text("cluster"),
+        HasLog = fields.Field("group").Field("desired").ValueKind == JsonValueKind.Object,
     };
 }

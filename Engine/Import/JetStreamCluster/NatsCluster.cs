@@ -274,7 +274,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     {
         try
         {
-            return assignment.Peers.Count > 1 ? OpenLog(server, assignment.Group) : null;
+            return assignment.HasLog ? OpenLog(server, assignment.Group) : null;
         }
         catch (InvalidDataException exception)
         {

@@ -20,7 +20,7 @@ internal sealed class RaftLog
     private const byte OldSnapshot = 1;
     private const byte Snapshot = 6;
 
-    /// <summary>The highest type of entry that nats-server 2.14 has.</summary>
+    /// <summary>The highest type of entry that nats-server 2.15 has.</summary>
     private const byte NewestType = 7;
 
     private readonly NatsFolder _folder;

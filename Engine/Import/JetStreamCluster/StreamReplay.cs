@@ -25,6 +25,9 @@ internal sealed class StreamReplay(
 {
     private const byte StateMagic = 42;
 
+    /// <summary>2.15 can add the positions of sources at the end of a snapshot's figures.</summary>
+    private const byte NewestStateVersion = 2;
+
     /// <summary>The level of the API that came with 2.12.</summary>
     private const int LevelOfEarlyAcks = 2;
 
@@ -133,10 +136,15 @@ internal sealed class StreamReplay(
     /// <summary>The last sequence of a snapshot, and the number of refused messages up to there.</summary>
     private static (ulong Last, ulong Refused) ReadSnapshot(byte[] data)
     {
-        if (data is not [StateMagic, 1, ..])
+        if (data is not [StateMagic, var version, ..])
         {
             var fields = data.Length == 0 ? default : Json.Parse(data);
             return ((ulong)fields.Number("last_seq"), (ulong)fields.Number("clfs"));
+        }
+
+        if (version > NewestStateVersion)
+        {
+            throw new InvalidDataException($"its snapshot has version {version}, which is not known");
         }
 
         var reader = new FieldReader(data.AsSpan(2));
@@ -215,7 +223,7 @@ internal sealed class StreamReplay(
         var transform = Config.Field("subject_transform");
         var subject = transform.Text("dest").Length > 0 ? map(transform.Text("src"), transform.Text("dest"), message.Subject) : message.Subject;
         _changes.Add(message.Timestamp, subject, HeaderLines.Without(message.Headers, "Nats-Request-Info"u8), message.Payload);
-        AddRollup(sequence, subject, message.Headers);
+        EndSchedule(sequence, message.Headers);
     }
 
     /// <summary>Whether a message was judged before it went into the log, or has nothing that the stream could refuse it for.</summary>
@@ -225,15 +233,9 @@ internal sealed class StreamReplay(
         : message.Headers.AsSpan().IndexOf("\r\nNats-"u8) < 0 && Config.Text("discard") != "new" && Config.Number("max_msg_size") == 0
             && !Config.Flag("sealed");
 
-    private void AddRollup(ulong sequence, byte[] subject, byte[] headers)
+    /// <summary>The last copy of a schedule ends it.</summary>
+    private void EndSchedule(ulong sequence, byte[] headers)
     {
-        var rollup = HeaderLines.Find(headers, "Nats-Rollup"u8);
-        if (Config.Flag("allow_rollup_hdrs") && !rollup.IsEmpty)
-        {
-            _changes.Purges.Add(new Purge(sequence, Ascii.EqualsIgnoreCase(rollup, "all"u8) ? [] : subject, keep: 0) { IsLiteral = true });
-        }
-
-        // The last copy of a schedule ends it.
         if (Config.Flag("allow_msg_schedules") && HeaderLines.Find(headers, "Nats-Schedule-Next"u8).SequenceEqual("purge"u8)
             && HeaderLines.Find(headers, "Nats-Scheduler"u8) is { IsEmpty: false } schedule)
         {

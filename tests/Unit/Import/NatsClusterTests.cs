@@ -107,6 +107,36 @@ public sealed class NatsClusterTests
         Assert.Contains("type 8, which is not known", Assert.Throws<SourceException>(() => Read(server)).Message, StringComparison.Ordinal);
     }
 
+    /// <summary>The snapshot ends at sequence 1 after one refusal. Version 2 has the positions of sources behind that.</summary>
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(2, null)]
+    [InlineData(3, "its snapshot has version 3, which is not known")]
+    public void SnapshotOfAStream_IsReadInTheKnownVersions(byte version, string? refusal)
+    {
+        var server = Server("n1", stored: [1], Message(3));
+        server.Files["$SYS/_js_/SG/snapshots/snap.1.0"] = Sign("SG", [1, .. new byte[19], 42, version, .. Numbers(1, 34, 1, 1, 1, 0)]);
+        Assert.Equal(refusal is null ? [1, 2] : [1], SequencesOf(Read(server).Single(), _damage.Add));
+        Assert.Equal(refusal, _damage.SingleOrDefault()?.Reason);
+    }
+
+    /// <summary>nats-server 2.15 begins the log while the assignment still names one server.</summary>
+    [Fact]
+    public void StreamAndConsumerOnTheirWayToMoreReplicas_HaveWhatIsOnlyInTheirLogs()
+    {
+        var growing = Assigned.Replace("[\"a\",\"b\"]", """["a"],"desired":{"peers":["a","b"]}""");
+        var server = Server("a", stored: [1], Message(2)).With("obs/c/meta.inf", "{}"u8.ToArray());
+        Log(server, "_meta_", term: 1,
+            Entry(Operation.AssignStream, growing + """ "stream":{"name":"S"} }"""),
+            Entry(Operation.AssignConsumer, growing.Replace("SG", "CG") + """ "name":"c","stream":"S","consumer":{"ack_policy":"explicit"} }"""));
+        Log(server, "CG", term: 1, Delivered(1, 1, 1));
+
+        var stream = ReadNamed(server).Single();
+        Assert.Equal([1, 2], SequencesOf(stream, _damage.Add));
+        Assert.Equal([1], stream.Consumers.Single().Progress!.Pending);
+        Assert.Empty(_damage);
+    }
+
     [Fact]
     public void Region_GetsOnlyItsOwnStreams()
     {

@@ -23,6 +23,18 @@ public sealed class NatsDirectoryTests
         Assert.Empty(files.Damage);
     }
 
+    /// <summary>The limit has dropped message 2 without a tombstone, so the rollup has written one only for message 3.</summary>
+    [Theory]
+    [InlineData("sub", true, 1, 4)]
+    [InlineData("all", true, 4)]
+    [InlineData("all", false, 1, 2, 4)]
+    public void WithoutIndex_RollupRemovesAlsoWhatALimitHadDropped(string rollup, bool isAllowed, params int[] left)
+    {
+        var files = new NatsFiles().WithStream(""","max_msgs_per_subject":2""" + (isAllowed ? ""","allow_rollup_hdrs":true""" : ""))
+            .With("msgs/1.blk", [.. Stored(1, 1, "b"), .. BlockOf(1, 2, 3), .. Stored(1, 4, header: $"Nats-Rollup: {rollup}"), .. Stored(1, 3 | Tombstone)]);
+        Assert.Equal(left.Select(static sequence => (ulong)sequence), files.ReadSequences());
+    }
+
     [Fact]
     public void OutdatedIndex_StillSaysWhatIsDeleted() =>
         Assert.Equal([3, 4, 5], new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (3, 3)).With("msgs/2.blk", BlockOf(2, 4, 5))

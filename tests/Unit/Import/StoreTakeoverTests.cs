@@ -59,6 +59,17 @@ public sealed class StoreTakeoverTests : IDisposable
         Assert.Contains(_log, static line => line.EndsWith("2 messages up to sequence 2, and the new one would have 1 up to 2", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("", 2, "its sources has version 2, which is not known")]
+    [InlineData(""","metadata":{"_nats.req.level":"6"}""", 1, "it needs level 6 of the API, and Bayou has level 4")]
+    [InlineData(""","setting_of_tomorrow":true""", 1, "setting_of_tomorrow")]
+    public async Task FilesOfAnUnknownVersion_AreRefused(string settings, byte sourcesVersion, string reason)
+    {
+        var files = Stream(""","sources":[{"name":"A"}]""" + settings).With("sources.db", [sourcesVersion, .. new byte[16]]);
+        await Assert.ThrowsAsync<SourceException>(() => RunAsync(files));
+        Assert.Contains(_log, line => line.Contains(reason, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void StreamOfRetainedMessages_GetsDirectGetsAndTtls()
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces;
@@ -156,6 +157,29 @@ public sealed class ImportWriterTests : IDisposable
         Assert.Contains("FOO", Assert.Throws<SourceException>(() => Import()).Message, StringComparison.Ordinal);
     }
 
+    /// <summary>Message 2 came from A and is gone, as are all from C. Message 3 is newer than the file, and comes from a new stream B.</summary>
+    [Fact]
+    public void Sources_GoOnWhereTheirFileSays_UnlessANewerMessageShowsIt()
+    {
+        const string Source = "Nats-Stream-Source:";
+        byte[] block = [.. NatsFiles.Stored(1, 1, header: $"{Source} A 4 > > a x"), .. NatsFiles.Stored(1, 3, header: $"{Source} B 2 > > a x")];
+        byte[] saved = [1, .. BitConverter.GetBytes(3L), .. BitConverter.GetBytes(3L), 5, .. "A > >"u8, 5, 0, 5, .. "B > >"u8, 9, 0, 5, .. "C > >"u8, 7, 0];
+        var files = new NatsFiles().WithStream(""","sources":[{"name":"A"},{"name":"B"},{"name":"C"}]""").With("msgs/1.blk", block).With("sources.db", saved);
+        Assert.Equal(["A > > 5", "B > > 2", "C > > 7"], TakeOver(files).Sources.Select(static source => $"{source.Key} {source.Value}").Order());
+    }
+
+    /// <summary>Of three delivered jobs only the first is pending. nats-server 2.9 forgets pending ones in a purge, so the others may be unfinished.</summary>
+    [Theory]
+    [InlineData("", 3)]
+    [InlineData(""","metadata":{"_nats.req.level":"0"}""", 0)]
+    public void JobsThatAreNotPending_CountAsAcknowledgedOnlyInTheFilesOfNewerVersions(string metadata, ulong keptUpTo)
+    {
+        var files = new NatsFiles().WithStream(""","retention":"workqueue" """ + metadata).With("msgs/1.blk", NatsFiles.BlockOf(1, 1, 2, 3))
+            .With("obs/c/meta.inf", """{"durable_name":"c","ack_policy":"explicit"}"""u8.ToArray())
+            .With("obs/c/o.dat", [22, 2, 0, 0, 3, 3, 1, 0, 1, 1, 0, 0]);
+        Assert.Equal(keptUpTo, Assert.Single(TakeOver(files).Consumers).ToRecord(withUnsaved: true).Consumer.PassedTo);
+    }
+
     private static List<(ulong, long, bool, string, string)> Walk(RecordBatch batch)
     {
         var records = new List<(ulong, long, bool, string, string)>();
@@ -177,6 +201,23 @@ public sealed class ImportWriterTests : IDisposable
         Assert.Empty(recovered.Entries);
         Assert.Null(recovered.Fault);
         return new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span;
+    }
+
+    private ChannelStateMachine TakeOver(NatsFiles files)
+    {
+        var stream = files.Open().ReadStreams().Single();
+        var settings = ImportedSettings.Of(stream, static _ => { });
+        var consumers = stream.Consumers.Select(consumer => new ImportedConsumer(ImportedSettings.Of(consumer, settings)!, consumer.Progress)).ToList();
+        using (var empty = StoreFixture.Open(_disk))
+        {
+            var writer = new ImportWriter(empty, ClusterSettings.Alone, 1, new SessionEpoch(77), static () => 1, new JsonRows(), static (_, _) => default);
+            writer.AddStreams([new ImportedStream(stream, settings, consumers)], now: 0, files.Damage.Add, static _ => { });
+            writer.Complete();
+        }
+
+        Assert.Empty(files.Damage);
+        using var store = StoreFixture.Open(_disk);
+        return MachineOf(store, 1);
     }
 
     private List<ChannelExtent> Import(ChannelLimits? limits = null, long now = 0, Func<ChannelExtent, ChannelExtent>? measured = null)
