@@ -39,7 +39,7 @@ internal static class Client
         }
 
         client.Unsubscribe(inbox);
-        if (Site.LeavesPullsOpen && messages.Count < count)
+        if (messages.Count < count)
         {
             // This makes nats-server drop a pull that it has left open. If 2.9 meets one with a nak's message in hand, it sends its last message in its place.
             await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
@@ -50,7 +50,7 @@ internal static class Client
         // nats-server before 2.11 leaves such a pull unanswered if it has counted deleted messages as pending. Its answers come after any delivery.
         async Task<NatsMessage?> NextAsync()
         {
-            if (await inbox.NextOrNullAsync(Site.LeavesPullsOpen ? Timeouts.Silence : Timeouts.Long) is { } message)
+            if (await inbox.NextOrNullAsync(Timeouts.Silence) is { } message)
             {
                 return message;
             }

@@ -15,36 +15,42 @@ public sealed class ClusterTests : IAsyncDisposable
     private Site[] Sites => _fleet.Sites;
 
     [Theory]
-    [InlineData(false, "")]
-    [InlineData(true, "key: \"the first secret\"")]
-    public async Task Cluster_answers_as_nats_server_did_before_it_stopped(bool isKilled, string encryption)
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Cluster_answers_as_nats_server_does_on_the_same_files(bool isKilled) => CompareAsync(isKilled, encryption: "");
+
+    [Fact]
+    public Task Encrypted_cluster_answers_as_nats_server_does_on_the_same_files() => CompareAsync(isKilled: true, "key: \"the first secret\"");
+
+    [Fact]
+    public async Task Kill_of_all_servers_in_the_middle_leaves_no_store_and_the_next_start_takes_over()
     {
-        Configure(encryption);
-        var history = new RandomHistory(TestSeed.Value, encryption.Length > 0, replicas: 3);
+        Configure();
         var nats = await StartNatsServersAsync();
-        List<string> streams;
         await using (var client = await NatsConnection.ConnectAsync(Sites[0].Port))
         {
-            await history.RunAsync(client, steps: 500);
-            streams = await RandomHistory.ObserveStreamsAsync(client);
+            await FillOneOnEachAsync(client);
         }
 
-        await Task.WhenAll(nats.Select(server => isKilled ? server.KillAsync() : server.InterruptAsync()));
-        var files = Sites.SelectMany(static site => site.ListNatsFiles()).ToList();
-        var bayous = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(site.StartBayouAsync())));
-        List<string> ofBayou;
-        await using (var client = await NatsConnection.ConnectAsync(Sites[2].Port))
+        // A read of a pipe waits for a writer. Whichever server takes over is held at its own stream, or in the wait for that of another.
+        await Task.WhenAll(nats.Select(static server => server.InterruptAsync()));
+        var pipes = Sites.Select(static (site, place) => site.FileOf($"ON{place}", "msgs/sched.db")).ToList();
+        await Programs.RunAsync(["mkfifo", .. pipes]);
+        var held = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(Task.FromResult(site.BeginBayou()))));
+        await Client.UntilAsync(() => Task.FromResult(Sites.Any(static site => File.Exists(Path.Combine(site.Store, "import.partial", "IDENT.b")))));
+        await Task.WhenAll(held.Select(static server => server.KillAsync()));
+        Assert.All(Sites, static site => Assert.Empty(Directory.GetFiles(site.Store, "IDENT.*")));
+
+        pipes.ForEach(File.Delete);
+        await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(site.StartBayouAsync())));
+        await using var later = await NatsConnection.ConnectAsync(Sites[0].Port);
+        for (var server = 0; server < Sites.Length; server++)
         {
-            await UntilReplicatedAsync(client);
-            ofBayou = await history.ObserveAsync(client);
+            await Client.UntilAsync(async () => (await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}"))?.TryGetProperty("state", out _) == true);
+            Assert.Equal(1, (await later.StateOfAsync($"ON{server}")).Number("messages"));
         }
 
-        await Task.WhenAll(bayous.Select(static server => server.KillAsync()));
-        Assert.Equal(files, Sites.SelectMany(static site => site.ListNatsFiles()));
-        await StartNatsServersAsync();
-        await using var again = await NatsConnection.ConnectAsync(Sites[0].Port);
-        await UntilReplicatedAsync(again);
-        HistoryTests.AssertSame([.. streams, .. await history.ObserveConsumersAsync(again)], ofBayou, TestSeed.Value);
+        Assert.All(Sites, static site => Assert.Empty(Directory.GetDirectories(site.Store, "import.partial")));
     }
 
     [Fact]
@@ -140,20 +146,48 @@ public sealed class ClusterTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _fleet.DisposeAsync();
 
-    /// <summary>Waits until each stream and consumer has a leader, and two other replicas that are current.</summary>
-    private static async Task UntilReplicatedAsync(NatsConnection client)
+    /// <summary>First waits until each stream and consumer has a leader, and so many followers that are current.</summary>
+    private static async Task<List<string>> ObserveAsync(Site site, int followers)
     {
+        await using var client = await NatsConnection.ConnectAsync(site.Port);
         foreach (var request in RandomHistory.InfoRequests)
         {
             await Client.UntilAsync(async () => await client.TryAsync(request) is { } info && info.TryGetProperty("cluster", out var cluster)
-                && cluster.TryGetProperty("leader", out _) && cluster.TryGetProperty("replicas", out var replicas)
-                && replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean()) == 2);
+                && cluster.TryGetProperty("leader", out _) && (CountCurrent(cluster) >= followers || request.Contains("SOLO", StringComparison.Ordinal)));
         }
+
+        return await new Observation(client, "$G").OfAllAsync();
+
+        static int CountCurrent(JsonElement cluster) => !cluster.TryGetProperty("replicas", out var replicas) ? 0
+            : replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean());
     }
 
     private static Task DeleteAsync(NatsConnection client, string stream) => Client.UntilAsync(async () =>
         await client.TryAsync($"$JS.API.STREAM.DELETE.{stream}") is { } answer
         && (!answer.TryGetProperty("error", out var error) || error.Number("code") == 404));
+
+    private async Task CompareAsync(bool isKilled, string encryption)
+    {
+        Configure(encryption);
+        var seed = TestSeed.Value + (isKilled ? 1 : 0) + (encryption.Length > 0 ? 1 : 0);
+        var nats = await StartNatsServersAsync();
+        await using var client = await NatsConnection.ConnectAsync(Sites[0].Port);
+        var history = new RandomHistory(seed, encryption.Length > 0, replicas: 3);
+        await history.RunAsync(client, steps: 800);
+        using var comparison = new Comparison(Sites, isKilled, seed, await new Observation(client, "$G").OfStreamsAsync())
+        {
+            Unacknowledged = [.. history.UnacknowledgedIn("$G")],
+        };
+        await comparison.StopAsync(nats);
+
+        var files = Sites.SelectMany(static site => site.ListNatsFiles()).ToList();
+        var bayous = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(site.StartBayouAsync())));
+        var ofBayou = await ObserveAsync(Sites[2], followers: 2);
+        await Task.WhenAll(bayous.Select(static server => server.KillAsync()));
+        Assert.Equal(files, Sites.SelectMany(static site => site.ListNatsFiles()));
+        await StartNatsServersAsync();
+        await comparison.AssertAsync(await ObserveAsync(Sites[0], followers: 0), ofBayou);
+    }
 
     private async Task FillOneOnEachAsync(NatsConnection client)
     {

@@ -7,10 +7,19 @@ namespace Bayou.ProcessTests.Takeover;
 /// <summary>After a random history, Bayou on the files of nats-server answers as nats-server does when it starts on them again.</summary>
 public sealed class HistoryTests
 {
+    internal const string Accounts = """
+        accounts {
+          A { jetstream: enabled, users: [ { user: A, password: A } ] }
+          B { jetstream: enabled, users: [ { user: B, password: B } ] }
+        }
+        """;
+
     private const string ChaCha = "key: \"the first secret\", cipher: chachapoly";
     private const string Aes = "key: \"the first secret\", cipher: aes";
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 18)];
+    /// <summary>Each six have all kinds of stops and of encryption. <c>BAYOU_HISTORIES</c> sets their number.</summary>
+    public static TheoryData<int> Seeds =>
+        [.. Enumerable.Range(0, int.TryParse(Environment.GetEnvironmentVariable("BAYOU_HISTORIES"), out var count) ? count : 18)];
 
     [Theory]
     [InlineData(false, Aes)]
@@ -23,7 +32,7 @@ public sealed class HistoryTests
     public Task Bayou_answers_as_nats_server_does_after_many_histories(int offset) =>
         CompareAsync(TestSeed.Value + 1 + offset, isKilled: offset % 2 == 0, ((string[])["", ChaCha, Aes])[offset % 3]);
 
-    /// <summary>No file has the position of a source whose messages are purged, or the values that a consumer of the last ones has yet to get.</summary>
+    /// <summary>Only memory has the values that a consumer of the last ones has yet to get, and before 2.15 the position of a purged source.</summary>
     [Fact]
     [Trait("Stage", "long")]
     public async Task Positions_that_only_memory_had_are_those_after_a_restart_of_nats_server()
@@ -116,6 +125,40 @@ public sealed class HistoryTests
         await Client.UntilAsync(async () => (await later.StateOfAsync("JOBS")).Number("messages") == 0);
     }
 
+    /// <summary>The second message is older than the last one of the stream that copies it, so a position by time would pass over it.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Source_that_lags_and_has_no_message_left_goes_on_where_it_was()
+    {
+        Assert.SkipUnless(Site.NatsVersion.Minor >= 15, "Only nats-server 2.15 notes the positions of sources; BAYOU_NATS_SERVER names one.");
+        const string Copy = ""","discard":"new","sources":[{"name":"S"}]""";
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("S");
+            await client.CreateStreamAsync("ALL", Copy + ""","max_bytes":450""");
+            await client.StoreAsync("S.copied", "small");
+            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 1);
+            await client.StoreAsync("ALL.own", new string('x', 200));
+            await client.StoreAsync("S.waiting", new string('x', 200));
+            await client.StoreAsync("ALL.own", "small");
+            await client.AskJetStreamAsync("STREAM.MSG.DELETE.ALL", """{"seq":1}""");
+            await nats.InterruptAsync();
+        }
+
+        foreach (var start in (Func<Task<ServerProcess>>[])[site.StartBayouAsync, site.StartNatsServerAsync])
+        {
+            await using var server = await start();
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.AskJetStreamAsync("STREAM.UPDATE.ALL", $$"""{"name":"ALL","subjects":["ALL.>"]{{Copy}} }""");
+            await client.StoreAsync("S.new", "small");
+            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("last_seq") > 3);
+            var copied = await client.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":4}""");
+            Assert.Equal("S.waiting", copied.GetProperty("message").GetProperty("subject").GetString());
+        }
+    }
+
     [Theory]
     [InlineData("""{"name":"I","filter_subject":"I.a"},{"name":"I","filter_subject":"I.b"}""")]
     [InlineData("""{"name":"I","opt_start_seq":1}""")]
@@ -150,38 +193,42 @@ public sealed class HistoryTests
         Assert.Equal("new"u8.ToArray(), copied.GetProperty("data").GetBytesFromBase64());
     }
 
-    internal static void AssertSame(List<string> ofNats, List<string> ofBayou, int seed)
+    /// <summary>Observes both accounts of <see cref="Accounts"/>.</summary>
+    internal static async Task<List<string>> ObserveAsync(int port, Func<Observation, Task<List<string>>> observe)
     {
-        // After a purge nats-server 2.9 forgets some messages that its file still has as pending.
-        ofBayou = ofBayou.FindAll(line => !Site.IsNats29 || !line.Contains(" gets again ", StringComparison.Ordinal) || ofNats.Contains(line));
-        Assert.True(ofNats.Count > 200, $"Only {ofNats.Count} answers were compared.");
-        Assert.True(
-            ofNats.SequenceEqual(ofBayou), $"Seed {seed}.\nOnly nats-server:\n{Some(ofNats.Except(ofBayou))}\nOnly Bayou:\n{Some(ofBayou.Except(ofNats))}");
-
-        static string Some(IEnumerable<string> lines) => string.Join('\n', lines.Take(8).Select(static line => line[..Math.Min(line.Length, 150)]));
+        await using var first = await NatsConnection.ConnectAsync(port, user: "A");
+        await using var second = await NatsConnection.ConnectAsync(port, user: "B");
+        return [.. (await Task.WhenAll(observe(new Observation(first, "A")), observe(new Observation(second, "B")))).SelectMany(static lines => lines)];
     }
 
     private static async Task CompareAsync(int seed, bool isKilled, string encryption)
     {
-        using var site = new Site(encryption);
-        var history = new RandomHistory(seed, encryption.Length > 0);
-        await using (var nats = await site.StartNatsServerAsync())
+        using var site = new Site(encryption, Accounts);
+        await using var nats = await site.StartNatsServerAsync();
+        var unacknowledged = await Task.WhenAll(RunAsync("A", seed, steps: 1000), RunAsync("B", ~seed, steps: 100));
+        using var comparison = new Comparison([site], isKilled, seed, await ObserveAsync(site.Port, static server => server.OfStreamsAsync()))
         {
-            await using var client = await NatsConnection.ConnectAsync(site.Port);
-            await history.RunAsync(client, steps: 700);
-            await (isKilled ? nats.KillAsync() : nats.InterruptAsync());
-        }
+            Unacknowledged = [.. unacknowledged.SelectMany(static lines => lines)],
+        };
+        await comparison.StopAsync(nats);
 
         var files = site.ListNatsFiles();
-        var ofBayou = await ObserveAsync(await site.StartBayouAsync());
+        var ofBayou = await ObserveAllAsync(await site.StartBayouAsync());
         Assert.Equal(files, site.ListNatsFiles());
-        AssertSame(await ObserveAsync(await site.StartNatsServerAsync()), ofBayou, seed);
+        await comparison.AssertAsync(await ObserveAllAsync(await site.StartNatsServerAsync()), ofBayou);
 
-        async Task<List<string>> ObserveAsync(ServerProcess started)
+        async Task<IEnumerable<string>> RunAsync(string account, int ofAccount, int steps)
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port, user: account);
+            var history = new RandomHistory(ofAccount, encryption.Length > 0);
+            await history.RunAsync(client, steps);
+            return history.UnacknowledgedIn(account);
+        }
+
+        static async Task<List<string>> ObserveAllAsync(ServerProcess started)
         {
             await using var server = started;
-            await using var client = await NatsConnection.ConnectAsync(site.Port);
-            var seen = await history.ObserveAsync(client);
+            var seen = await ObserveAsync(server.Port, static server => server.OfAllAsync());
             Assert.DoesNotContain("Unobserved exception", server.Log, StringComparison.Ordinal);
             return seen;
         }

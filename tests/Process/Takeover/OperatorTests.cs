@@ -47,7 +47,7 @@ public sealed class OperatorTests : IDisposable
             var spare = $$"""{"name":"SPARE","num_replicas":{{count}} }""";
             await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.SPARE", spare))?.TryGetProperty("error", out _) == false);
             await history.RunAsync(client, steps: 200);
-            ofNats = await RandomHistory.ObserveStreamsAsync(client);
+            ofNats = await new Observation(client, "signed").OfStreamsAsync();
         }
 
         await Task.WhenAll(nats.Select(static server => server.InterruptAsync()));
@@ -58,8 +58,8 @@ public sealed class OperatorTests : IDisposable
             await Client.UntilAsync(async () => (await later.TryAsync(request))?.TryGetProperty("error", out _) == false);
         }
 
-        Assert.Equal(ofNats, await RandomHistory.ObserveStreamsAsync(later));
-        var oneMore = await Assert.ThrowsAsync<InvalidOperationException>(() => later.CreateStreamAsync("EIGHTH"));
+        Assert.Equal(ofNats, await new Observation(later, "signed").OfStreamsAsync());
+        var oneMore = await Assert.ThrowsAsync<InvalidOperationException>(() => later.CreateStreamAsync("BEYOND"));
         Assert.Contains("maximum number of streams", oneMore.Message, StringComparison.Ordinal);
     }
 
@@ -68,7 +68,8 @@ public sealed class OperatorTests : IDisposable
 
     private async Task PushAccountAsync(ServerProcess server)
     {
-        var limits = new { subs = -1, data = -1, payload = -1, conn = -1, mem_storage = -1, disk_storage = 100 << 20, streams = 7, consumer = -1 };
+        var streams = RandomHistory.StreamCount + 1;
+        var limits = new { subs = -1, data = -1, payload = -1, conn = -1, mem_storage = -1, disk_storage = 100 << 20, streams, consumer = -1 };
         var jwt = _operator.SignAccount(new { limits });
         await using var admin = await ConnectAsync(server, _system);
         await Client.UntilAsync(async () => (await admin.TryAsync("$SYS.REQ.CLAIMS.UPDATE", jwt))?.TryGetProperty("error", out _) == false);

@@ -31,15 +31,13 @@ internal sealed class Site : IDisposable
 
     public static bool IsNats29 => NatsVersion < new Version(2, 10);
 
-    public static bool LeavesPullsOpen => NatsVersion < new Version(2, 11);
-
     /// <summary>After an erasure, nats-server 2.10 has damaged a compressed block, and 2.11 may forget message ids when it starts.</summary>
     public static bool MishandlesErasure => NatsVersion is { Major: 2, Minor: 10 or 11 };
 
     public static bool KeepsJobsForSources => NatsVersion >= new Version(2, 14);
 
     /// <summary>The version of nats-server: Debian's, or the one that <c>BAYOU_NATS_SERVER</c> names.</summary>
-    private static Version NatsVersion => field ??= Version.Parse(Programs.RunAsync([NatsServer, "-v"]).GetAwaiter().GetResult().Split(" v")[1].Split('-')[0]);
+    public static Version NatsVersion => field ??= Version.Parse(Programs.RunAsync([NatsServer, "-v"]).GetAwaiter().GetResult().Split(" v")[1].Split('-')[0]);
 
     private static string NatsServer
     {

@@ -168,7 +168,7 @@ public sealed class ImportWriterTests : IDisposable
         Assert.Equal(["A > > 5", "B > > 2", "C > > 7"], TakeOver(files).Sources.Select(static source => $"{source.Key} {source.Value}").Order());
     }
 
-    /// <summary>Of three delivered jobs only the first is pending. nats-server 2.9 forgets pending ones in a purge, so the others may be unfinished.</summary>
+    /// <summary>Only the first of three delivered jobs is pending. nats-server 2.9 forgets pending ones in a purge, so the others may be unfinished.</summary>
     [Theory]
     [InlineData("", 3)]
     [InlineData(""","metadata":{"_nats.req.level":"0"}""", 0)]
