@@ -18,6 +18,7 @@ internal sealed class BlockSurvey
     private readonly long _maxPerSubject;
     private readonly bool _refusesPerSubject;
     private readonly bool _hasRollups;
+    private readonly bool _isMirror;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rolledUp = new(StringComparer.Ordinal);
     private bool _isAllRolledUp;
@@ -35,6 +36,7 @@ internal sealed class BlockSurvey
         (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges.ConvertAll(static purge => purge.Copy()) ?? [], cutBatchAt);
         (_refusesPerSubject, _hasRollups) = (config.Flag("discard_new_per_subject"), config.Flag("allow_rollup_hdrs"));
         (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
+        _isMirror = config.TryGetProperty("mirror", out var mirror) && mirror.ValueKind == JsonValueKind.Object;
         changes?.Deleted.ForEach(deleted.Add);
     }
 
@@ -43,6 +45,9 @@ internal sealed class BlockSurvey
 
     /// <summary>Messages after this sequence are passed over.</summary>
     public ulong UpTo { get; init; } = ulong.MaxValue;
+
+    /// <summary>The last sequence in the files. Later messages are of a Raft log, and nats-server may not have acted on them yet.</summary>
+    public required ulong StoredTo { get; init; }
 
     public long Count { get; private set; }
 
@@ -114,6 +119,13 @@ internal sealed class BlockSurvey
         Encoding.Latin1.GetChars(record.Subject, text);
         var subjects = _rolledUp.GetAlternateLookup<ReadOnlySpan<char>>();
         var rollup = HeaderLines.Find(record.Headers, "Nats-Rollup"u8);
+
+        // A published rollup is refused while rollups are off, but a copied one is stored without effect. Only its tombstones show whether it had one.
+        if (!rollup.IsEmpty && record.Sequence <= StoredTo && (_isMirror || !HeaderLines.Find(record.Headers, "Nats-Stream-Source"u8).IsEmpty))
+        {
+            rollup = [];
+        }
+
         _isAllRolledUp = Ascii.EqualsIgnoreCase(rollup, "all"u8);
         return Ascii.EqualsIgnoreCase(rollup, "sub"u8) ? !subjects.Add(text) : subjects.Contains(text);
     }

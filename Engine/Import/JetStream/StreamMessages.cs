@@ -128,7 +128,10 @@ public sealed class StreamMessages
             return;
         }
 
-        var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0);
+        var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0)
+        {
+            StoredTo = LastSequence,
+        };
         if (changes is not null)
         {
             _blocks.Add(BlockFile.Of(changes.Records, _folder, _stream, _keys));
@@ -156,6 +159,7 @@ public sealed class StreamMessages
         {
             PushedOut = record => isPushedOut = isPushedOut || matters(record),
             UpTo = upTo,
+            StoredTo = LastSequence,
         };
         foreach (var (file, block) in LoadAll(_blocks.Append(BlockFile.Of(changes.Records, _folder, _stream, _keys)).Reverse()))
         {

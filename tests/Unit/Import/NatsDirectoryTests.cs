@@ -35,6 +35,15 @@ public sealed class NatsDirectoryTests
         Assert.Equal(left.Select(static sequence => (ulong)sequence), files.ReadSequences());
     }
 
+    /// <summary>nats-server stores a copied rollup without acting on it while rollups are off, and they may have been turned on since.</summary>
+    [Theory]
+    [InlineData("", "\r\nNats-Stream-Source: A 4 > > a")]
+    [InlineData(""","mirror":{"name":"A"}""", "")]
+    public void WithoutIndex_CopiedRollupRemovesOnlyWhatHasATombstone(string settings, string source) => Assert.Equal(
+        [1, 3],
+        new NatsFiles().WithStream(""","allow_rollup_hdrs":true""" + settings)
+            .With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3, header: $"Nats-Rollup: all{source}"), .. Stored(1, 2 | Tombstone)]).ReadSequences());
+
     [Fact]
     public void OutdatedIndex_StillSaysWhatIsDeleted() =>
         Assert.Equal([3, 4, 5], new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (3, 3)).With("msgs/2.blk", BlockOf(2, 4, 5))
