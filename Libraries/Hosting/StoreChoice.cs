@@ -149,9 +149,14 @@ internal static class StoreChoice
             var isMember = peers is not null && survey is not null && IsMember(survey, peers);
             return new Contents(survey is { HasChannels: true } || isMember || TakeoverNote.Exists(directory), isMember);
         }
+        catch (StoreInUseException)
+        {
+            // Its own server runs while the configuration is tested. A second start fails on the lock.
+            return new Contents(HasData: true, IsMember: peers is not null);
+        }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            // A store that is in use, damaged or closed to this user may hold data. If it is chosen, opening it tells what is wrong.
+            // A store that is damaged or closed to this user may hold data. If it is chosen, opening it tells what is wrong.
             return new Contents(HasData: true, IsMember: false);
         }
     }

@@ -154,6 +154,17 @@ public sealed class StoreChoiceTests : IDisposable
     }
 
     [Fact]
+    public void MemberThatRunsBesideOldStreamsOfNatsServer_PassesTheTestOfItsConfiguration()
+    {
+        Fill(Named, Held.NatsStreams);
+        Fill(Former, Held.Data);
+        using var running = new RealDisk(Former);
+        var loaded = Load();
+        var warnings = StoreChoice.Rehearse(loaded with { Options = loaded.Options! with { Peers = new PeerOptions { NodeId = "a" } } });
+        Assert.Contains(warnings, static warning => warning.Contains("The server goes on there", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task ServerThatCannotBeBuilt_LeavesNoStore()
     {
         var loaded = LoadArguments("-dir", Path.Combine(Named, "a", "b"));
