@@ -12,20 +12,21 @@ internal static class CopyOrder
 {
     public static IEnumerable<SavedChannel> CopiesFirst(IEnumerable<SavedChannel> saved)
     {
-        var channels = saved.Select(static channel => (Saved: channel, Origins: OriginsOf(channel, withConsumers: true))).ToList();
+        var channels = saved.Select(static channel => new Copy(channel, OriginsOf(channel, withConsumers: true), OriginsOf(channel, withConsumers: false)))
+            .ToList();
         while (channels.Count > 0)
         {
-            var origins = channels.SelectMany(static channel => channel.Origins).ToHashSet(StringComparer.Ordinal);
-            var byTurn = channels.ToLookup(channel => !origins.Contains(channel.Saved.Stream));
-
             // Where streams copy each other in a circle, those go first that keep their messages anyway.
-            byTurn = byTurn.Contains(true) ? byTurn : channels.ToLookup(static channel => !KeepsForReaders(channel.Saved));
-            foreach (var channel in byTurn.Contains(true) ? byTurn[true] : channels)
+            var first = FindUncopied(channels, static channel => channel.Origins);
+            first = first.Count > 0 ? first : channels.FindAll(static channel => !KeepsForReaders(channel.Saved));
+            first = first.Count > 0 ? first : FindUncopied(channels, static channel => channel.DirectOrigins);
+            first = first.Count > 0 ? first : channels;
+            foreach (var channel in first)
             {
                 yield return channel.Saved;
             }
 
-            channels = byTurn.Contains(true) ? [.. byTurn[false]] : [];
+            channels = [.. channels.Except(first)];
         }
     }
 
@@ -49,6 +50,12 @@ internal static class CopyOrder
         }
     }
 
+    private static List<Copy> FindUncopied(List<Copy> channels, Func<Copy, string[]> originsOf)
+    {
+        var origins = channels.SelectMany(originsOf).ToHashSet(StringComparer.Ordinal);
+        return channels.FindAll(channel => !origins.Contains(channel.Saved.Stream));
+    }
+
     private static bool KeepsForReaders(SavedChannel channel) => SettingsOf(channel) is { Retention: not StreamRetention.Limits };
 
     /// <summary>A copy that reads by a consumer of its origin has its messages kept by that.</summary>
@@ -59,4 +66,14 @@ internal static class CopyOrder
     private static StreamSettings? SettingsOf(SavedChannel channel) => CreateChannel.Parser.ParseFrom(channel.Creation) is { Stream: { } stream } creation
         ? StreamCodec.ToSettings(stream, creation.Name, creation.Replicas)
         : null;
+
+    /// <summary>A stream with all its origins, and with those that it reads without a consumer.</summary>
+    private sealed class Copy(SavedChannel saved, string[] origins, string[] directOrigins)
+    {
+        public SavedChannel Saved => saved;
+
+        public string[] Origins => origins;
+
+        public string[] DirectOrigins => directOrigins;
+    }
 }

@@ -51,6 +51,20 @@ public sealed class LiveRestoreCommandTests : IDisposable
         Assert.EndsWith("Would restore W.\n", text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("A", "B")]
+    [InlineData("B", "A")]
+    public async Task CircleOfWorkQueues_IsRestoredIfOneReadsByAConsumer(string byConsumer, string direct)
+    {
+        StreamSettings[] streams = [Copy("A", "B"), Copy("B", "A")];
+        var queues = Array.ConvertAll(streams, stream => stream with
+        {
+            Retention = StreamRetention.WorkQueue,
+            Sources = [stream.Sources[0] with { Consumer = stream.Name == byConsumer ? "c" : "" }],
+        });
+        Assert.EndsWith($"restore {direct}.\nWould restore {byConsumer}.\n", (await RestoreAsync(queues, "--dry-run")).Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task StreamsOfMqtt_AreAllClosedBeforeOneOpens_AndKeptWaiting()
     {
