@@ -558,7 +558,7 @@ internal sealed partial class ChannelConsumers(
             if (await NumberOfAsync(settings.Name) is { } number)
             {
                 var record = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo);
-                record.UnsureJobs.Add(delivery.Jobs?.ListUnsure(settings.Name) ?? []);
+                delivery.Jobs?.SaveUnsure(settings.Name, record);
                 await channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
             }
 
@@ -648,6 +648,7 @@ internal sealed partial class ChannelConsumers(
             RaiseLevel = () => raiseLevel(FormatLevels.ConsumerTimes),
             Letters = letters,
             Jobs = jobs,
+            RemoveJobs = sequences => MessageRemoval.RemoveAsync(channel, sequences, isErasure: false),
             LetterNotDeleted = (exception, letter) => LogLetterNotDeleted(exception, letter.Letter, letter.Stream, settings.Name, channel.Name.Described),
             LetterSkipped = (consumer, sequence) => LogLetterSkipped(consumer.DeadLetters, consumer.Name, channel.Name.Described, sequence),
             LetterRefused = (consumer, sequence, reason) =>

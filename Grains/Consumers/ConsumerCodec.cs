@@ -22,12 +22,14 @@ internal static partial class ConsumerCodec
     [MapperIgnoreSource(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreSource(nameof(ConsumerSettings.TakesOver))]
     [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureJobs))]
+    [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureUntil))]
     public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
 
     [MapProperty(nameof(ConsumerRecord.AckPolicy), nameof(ConsumerSettings.Acks))]
     [MapperIgnoreSource(nameof(ConsumerRecord.NewestUntil))]
     [MapperIgnoreSource(nameof(ConsumerRecord.PassedTo))]
     [MapperIgnoreSource(nameof(ConsumerRecord.UnsureJobs))]
+    [MapperIgnoreSource(nameof(ConsumerRecord.UnsureUntil))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.Start))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartAfter))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartTime))]

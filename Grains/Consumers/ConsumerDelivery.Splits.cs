@@ -25,6 +25,9 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Shared by the consumers of a stream; null for a consumer that stands alone.</summary>
     public JobsInHand? Jobs { get; init; }
 
+    /// <summary>Removes jobs from the stream whose acks the consumer's position cannot show.</summary>
+    public Func<ulong[], Task> RemoveJobs { get; init; } = static _ => Task.CompletedTask;
+
     /// <summary>Whether there were such jobs when <see cref="HoldAsync"/> began. The delivery has to start from the log for them to come again.</summary>
     public bool HadLeftJobs { get; private set; }
 
@@ -154,7 +157,8 @@ internal sealed partial class ConsumerDelivery
     }
 
     /// <summary>Tells the other consumers what a worker has answered, after the plan has taken the answer.</summary>
-    private void ShareAnswer(JobsInHand jobs, in ConsumerAck ack, bool isFinished)
+    /// <returns>Whether the answer has finished a job that was not pending, which is left to <see cref="RemoveJobs"/>.</returns>
+    private bool ShareAnswer(JobsInHand jobs, in ConsumerAck ack, bool isFinished)
     {
         if (ack.Meaning == AckMeaning.Done && _leftJobs?.Remove(ack.Sequence) == true)
         {
@@ -163,7 +167,8 @@ internal sealed partial class ConsumerDelivery
         }
 
         var isUnsure = jobs.IsUnsure(Settings.Name, ack.Sequence);
-        if (isFinished || (isUnsure && (ack.Meaning == AckMeaning.Done || (ack.Meaning == AckMeaning.Ended && !HasDeadLetters))))
+        var isToRemove = !isFinished && isUnsure && (ack.Meaning == AckMeaning.Done || (ack.Meaning == AckMeaning.Ended && !HasDeadLetters));
+        if (isFinished || isToRemove)
         {
             jobs.Finish(Settings.Name, ack.Sequence);
         }
@@ -172,6 +177,8 @@ internal sealed partial class ConsumerDelivery
             var left = isUnsure && ack.Meaning == AckMeaning.Progress ? _plan.FirstWait : _plan.FindAckDeadline(ack.Sequence) - Now;
             jobs.Renew(Settings.Name, ack.Sequence, left);
         }
+
+        return isToRemove;
     }
 
     private bool IsFinishedByAnother(ulong sequence) => Jobs is { } jobs && jobs.MayHave(sequence) && jobs.IsFinishedByAnother(Settings.Name, sequence);

@@ -259,7 +259,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         KeepInUse();
-        var (now, time) = (Now, UnixNow);
+        var (now, time, unsure) = (Now, UnixNow, (List<ulong>?)null);
         foreach (var ack in acks)
         {
             Note(ack, time);
@@ -287,13 +287,18 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
                 isFinished = true;
             }
 
-            if (Jobs is { } jobs && jobs.MayHave(ack.Sequence))
+            if (Jobs is { } jobs && jobs.MayHave(ack.Sequence) && ShareAnswer(jobs, ack, isFinished))
             {
-                ShareAnswer(jobs, ack, isFinished);
+                (unsure ??= []).Add(ack.Sequence);
             }
         }
 
         Pump();
+        if (unsure is not null)
+        {
+            await RemoveJobs([.. unsure]);
+        }
+
         if (isConfirmed && Progress is { } progress && !await progress.ReportAsync())
         {
             throw ProposalQueue.NotLeader(leader: null);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using JobTable = System.Collections.Concurrent.ConcurrentDictionary<string, System.Collections.Concurrent.ConcurrentDictionary<ulong, long>>;
 
 namespace Bayou.Grains.Consumers;
@@ -28,12 +29,16 @@ internal sealed class JobsInHand(TimeProvider time)
     /// <summary>The ticks since this leader began.</summary>
     public long Now => time.GetElapsedTime(_started).Ticks;
 
+    private long UnixMilliseconds => time.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <summary>Notes the jobs that a consumer of an earlier leader had delivered under a former filter. On the channel's worker.</summary>
     public void Inherit(SubscriptionState consumer)
     {
-        if (consumer.Consumer is { UnsureJobs: { Count: > 0 } unsure })
+        if (consumer.Consumer is { UnsureJobs.Count: > 0 } split)
         {
-            ChangeUnsure(consumer.DurableName, static _ => false, unsure, ConsumerCodec.ToSettings(consumer.Consumer, consumer.DurableName).AckWait.Ticks);
+            var length = (long)ConsumerCodec.ToSettings(split, consumer.DurableName).AckWait.TotalMilliseconds;
+            var left = ConsumerPlan.TicksLeft(new RedeliveryWait { DueAt = split.UnsureUntil, Length = length }, UnixMilliseconds);
+            ChangeUnsure(consumer.DurableName, static _ => false, split.UnsureJobs, Now + left);
         }
 
         if (consumer.Consumer is not { } record || consumer.Pending.IsEmpty || consumer.FirstUnacknowledged > record.PassedTo)
@@ -44,7 +49,7 @@ internal sealed class JobsInHand(TimeProvider time)
         // Where a consumer orders by key, only the pending messages with a count were delivered.
         var settings = ConsumerCodec.ToSettings(record, consumer.DurableName);
         var delivered = settings.OrderBy.Length > 0 ? consumer.Failed.Keys : ListPending(consumer);
-        var (failed, now) = (ConsumerPlan.FailedOf(settings, SubscriptionSnapshot.Of(consumer)), time.GetUtcNow().ToUnixTimeMilliseconds());
+        var (failed, now) = (ConsumerPlan.FailedOf(settings, SubscriptionSnapshot.Of(consumer)), UnixMilliseconds);
         Set(settings.Name, delivered.Where(sequence => sequence <= record.PassedTo && !failed.IsParked(sequence)).Select(sequence =>
             (sequence, consumer.Waits?.GetValueOrDefault(sequence) switch
             {
@@ -59,16 +64,23 @@ internal sealed class JobsInHand(TimeProvider time)
     public void Set(string consumer, IEnumerable<(ulong Sequence, long Left)> jobs) =>
         Replace(_deadlines, consumer, jobs.Select(job => (job.Sequence, Now + job.Left)));
 
-    /// <summary>Adds unsure jobs, whose ack wait has begun with this leader, and drops those that the consumer no longer keeps. One call at a time.</summary>
-    public void ChangeUnsure(string consumer, Func<ulong, bool> keeps, IEnumerable<ulong> added, long ackWait)
+    /// <summary>Adds unsure jobs with the end of their ack wait, and drops those that the consumer no longer keeps. One call at a time.</summary>
+    public void ChangeUnsure(string consumer, Func<ulong, bool> keeps, IEnumerable<ulong> added, long deadline)
     {
         var kept = (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now && keeps(job.Key)).Select(static job => (job.Key, job.Value));
-        Replace(_unsure, consumer, added.Select(sequence => (sequence, ackWait)).Concat(kept));
+        Replace(_unsure, consumer, added.Select(sequence => (sequence, deadline)).Concat(kept));
     }
 
-    /// <summary>A consumer's unsure jobs whose ack wait is not over, in their order.</summary>
-    public List<ulong> ListUnsure(string consumer) =>
-        [.. (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now).Select(static job => job.Key).Order()];
+    /// <summary>Puts the unsure jobs that are still waited for into a consumer's record, for the next leader.</summary>
+    public void SaveUnsure(string consumer, ConsumerRecord record)
+    {
+        var waiting = (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now && job.Value != Finished).ToList();
+        if (waiting.Count > 0)
+        {
+            record.UnsureJobs.Add(waiting.Select(static job => job.Key).Order());
+            record.UnsureUntil = UnixMilliseconds + ((waiting.Max(static job => job.Value) - Now) / TimeSpan.TicksPerMillisecond) + 1;
+        }
+    }
 
     public bool IsUnsure(string consumer, ulong sequence) => _unsure.TryGetValue(consumer, out var jobs) && jobs.ContainsKey(sequence);
 

@@ -45,7 +45,7 @@ public sealed partial class ChannelGrain
             }
             else
             {
-                await RemoveFromStreamAsync(channel, [sequence], isErasure: false);
+                await MessageRemoval.RemoveAsync(channel, [sequence], isErasure: false);
             }
         }
 

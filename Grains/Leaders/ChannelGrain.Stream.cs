@@ -82,7 +82,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     });
 
     public Task<bool?> RemoveAsync(ulong sequence, bool isErasure, TimeSpan? timeLeft = null, ulong[]? others = null) =>
-        ChangeStreamAsync(timeLeft, group: 0, async channel => (bool?)await RemoveFromStreamAsync(channel, [sequence, .. others ?? []], isErasure));
+        ChangeStreamAsync(timeLeft, group: 0, async channel => (bool?)await MessageRemoval.RemoveAsync(channel, [sequence, .. others ?? []], isErasure));
 
     public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null, ulong group = 0) => AskGroupAsync(group, async channel =>
     {
@@ -202,14 +202,6 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> AcknowledgeAsync(string consumer, ConsumerAck[] acks, bool isConfirmed) =>
         AskConsumerAsync(consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed));
-
-    private static async Task<bool> RemoveFromStreamAsync(ChannelReplica channel, ulong[] sequences, bool isErasure)
-    {
-        var held = await channel.QueryAsync(machine => Array.FindAll(sequences, sequence => machine.Holds(sequence)));
-        var found = held.Select(sequence => MessageLookup.Read(channel, sequence)).OfType<StoredMessage>()
-            .Select(static message => (Subject: message.EncodeSubject(), message.Sequence)).ToList();
-        return found.Count > 0 && await channel.RemoveAsync(stream => (ulong)found.Count(one => stream.Delete(one.Subject, one.Sequence, isErasure))) > 0;
-    }
 
     internal static MirroredDurable ToDurable(SubscriptionState subscription)
     {

@@ -278,6 +278,31 @@ public sealed class SplitQueueTests
     }
 
     [Theory]
+    [InlineData("")]
+    [InlineData("subject")]
+    public async Task JobThatALostLeaderSentLast_LeavesTheQueueWithItsAck(string order)
+    {
+        var whole = Whole with { OrderBy = order, Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await AnswerAsync(fixture, new(1));
+        fixture.Lead();
+        await fixture.AssertMessagesAsync();
+    }
+
+    [Fact]
+    public async Task JobThatALostLeaderSentLast_IsNotWaitedForAgainByEachLaterLeader()
+    {
+        var whole = Whole with { Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        fixture.Time.Advance(11 * Minute);
+        fixture.Lead();
+        await fixture.CreateAsync(Other);
+        Assert.Equal(1UL, (await CountAfterAsync(fixture, Minute)).Other);
+    }
+
+    [Theory]
     [InlineData("", 0, 11)]
     [InlineData("", 11, 0)]
     [InlineData("subject", 0, 11)]
