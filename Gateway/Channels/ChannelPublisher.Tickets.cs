@@ -24,7 +24,7 @@ public sealed partial class ChannelPublisher
         OpenBatch batch, StreamingConnection sender, RefusalNotes notes, ReadOnlySpan<byte> publishes, PublishVerdict? error, int place,
         ReadOnlySpan<PublishVerdict> verdicts)
     {
-        if (error is null && verdicts.IsEmpty)
+        if (error is null && verdicts.IsEmpty && !notes.HasAny)
         {
             return;
         }
@@ -36,6 +36,7 @@ public sealed partial class ChannelPublisher
             verdicts = own is null ? verdicts : verdicts[1..];
             if ((error ?? own) is not { IsStored: false, Reason: not PublishRefusal.Duplicate } verdict)
             {
+                notes.NoteStored(this, messages.Current.Subject);
                 continue;
             }
 

@@ -16,6 +16,9 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, ChannelP
         or PublishRefusal.RollupNotAllowed or PublishRefusal.Sealed or PublishRefusal.CounterBroken or PublishRefusal.NoSchedule
         or PublishRefusal.DuplicateInBatch or PublishRefusal.ExpectationInBatch or PublishRefusal.RollupInBatch;
 
+    /// <summary>Whether the channel has stored a later message of the sender on the same subject, before this refusal was taken.</summary>
+    public bool IsOvertaken { get; init; }
+
     /// <summary>Whether it is surely not stored, and can be sent again until the channel has room.</summary>
     public bool CanWait => Channel is not null && (Verdict.Reason == PublishRefusal.None || LacksRoom(Verdict));
 
@@ -41,6 +44,8 @@ public sealed class RefusalNotes
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
 
+    internal bool HasAny => Volatile.Read(ref _refused) is not null;
+
     /// <summary>Names the channels for which the sender holds messages back. Later messages for them are noted as refused, and not sent. Any thread.</summary>
     public void HoldBack(ChannelPublisher[] channels) => _heldChannels = channels;
 
@@ -63,6 +68,21 @@ public sealed class RefusalNotes
         {
             (var all, _refused) = (_refused, null);
             return all;
+        }
+    }
+
+    /// <summary>Marks the refusals that a stored message has overtaken. Any thread.</summary>
+    internal void NoteStored(ChannelPublisher channel, ReadOnlySpan<byte> subject)
+    {
+        lock (_gate)
+        {
+            for (var i = 0; _refused is not null && i < _refused.Count; i++)
+            {
+                if (_refused[i] is { IsOvertaken: false, Message: { } held } one && one.Channel == channel && held.Message.Subject.SequenceEqual(subject))
+                {
+                    _refused[i] = one with { IsOvertaken = true };
+                }
+            }
         }
     }
 

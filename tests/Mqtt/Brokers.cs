@@ -95,6 +95,7 @@ public sealed class SharedServer : MqttServer
               FRESH { jetstream: enabled, users: [ { user: fresh, password: f } ] }
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
+              LATE { jetstream: enabled, users: [ { user: late, password: l } ] }
               BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }
               TIGHT { jetstream { max_file: 200KB }, users: [ { user: tight, password: t } ] }
               BARE { users: [ { user: bare, password: b } ] }

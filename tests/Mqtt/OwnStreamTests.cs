@@ -73,9 +73,48 @@ public sealed class OwnStreamTests(SharedServer server)
             (await ConnectAsync(server.Port, hello with { Id = id, WillTopic = $"state/{id}", WillQos = 1, IsWillRetained = true })).Dispose();
             await other.TakeAsync();
         }
+    }
 
-        static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
-            await stream.UpdateAsync(stream.Info.Config with { MaxBytes = maxBytes, Discard = StreamConfigDiscard.New });
+    [Fact, Trait("Stage", "long")]
+    public async Task A_will_waits_for_room_no_longer_than_a_session_may_last()
+    {
+        await using var brief = new MqttServer { MoreMqtt = "max_session_expiry: 1s" };
+        await using var nats = await brief.ConnectNatsAsync();
+        using (await ConnectAsync(brief.Port, new Hello { WillTopic = "state", WillQos = 1 }))
+        {
+            await LimitAsync(await FindAsync(nats, "$MQTT_log"), maxBytes: 1);
+        }
+
+        await Eventually.HoldsAsync(async () => (await FindAsync(nats, "$MQTT_sessions")).Info.State.Messages == 0);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_retained_message_that_is_held_back_does_not_replace_a_later_one(bool areBothHeld)
+    {
+        var (topic, large) = (UniqueName.Next("topic"), new string('x', 2000));
+        using var device = await ConnectAsync(await server.GetPortAsync(), new Hello { Login = ("late", "l") });
+        await device.PublishAsync($"{topic}/filler", large + large, retain: true);
+        await using var nats = await server.ConnectNatsAsync("late:l@");
+        var retained = await FindAsync(nats, "$MQTT_rmsgs");
+        var (used, count) = (retained.Info.State.Bytes, retained.Info.State.Messages);
+        await LimitAsync(retained, used + 1000);
+
+        // The others wait behind a large first message, and are then sent again together.
+        await device.SendAsync(device.EncodePublish($"{topic}/first", areBothHeld ? large : "small", qos: 1, id: 2, flags: 1));
+        await (areBothHeld ? device.PingAsync() : device.ExpectAckAsync(PubAck, 2));
+        await device.SendAsync([.. device.EncodePublish(topic, large, qos: 1, id: 3, flags: 1), .. device.EncodePublish(topic, "new", 1, id: 4, flags: 1)]);
+        if (areBothHeld)
+        {
+            await device.PingAsync();
+            await LimitAsync(retained, used + 3000);
+            await device.ExpectAckAsync(PubAck, 2);
+        }
+
+        await Eventually.HoldsAsync(async () => (await FindAsync(nats, "$MQTT_rmsgs")).Info.State.Messages == count + 2);
+        await LimitAsync(retained, maxBytes: -1);
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 3), await device.ExpectAckAsync(PubAck, 4)));
+        await device.SubscribeAsync(topic);
+        Assert.Equal("new", await device.TakeAsync());
     }
 
     [Fact]
@@ -106,6 +145,9 @@ public sealed class OwnStreamTests(SharedServer server)
             Assert.False(back.HasSession);
         }
     }
+
+    private static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
+        await stream.UpdateAsync(stream.Info.Config with { MaxBytes = maxBytes, Discard = StreamConfigDiscard.New });
 
     private static async Task<INatsJSStream> FindAsync(NatsClient nats, string stream) => await nats.CreateJetStreamContext().GetStreamAsync(stream);
 }

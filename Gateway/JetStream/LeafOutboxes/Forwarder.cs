@@ -160,7 +160,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var wasAside = _queue.IsOffering;
         await _queue.FinishAsync(messages, aside, end);
         _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
-        _refused.ForgetUpTo(_queue.HasAside ? 0 : messages[^1].Sequence);
+        _refused.NoteFinished(messages[^1].Sequence, _queue.HasAside);
         _acks.ForgetBefore(messages[^1].Sequence + 1);
         hub.Count(storedCount: messages.Length - aside.Count, asideCount: wasAside ? 0 : aside.Count);
         foreach (var (sequence, reason) in aside)
@@ -271,7 +271,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     private async Task<HubRefusal?> AskAboutSilenceAsync(HubStreams streams, StoredMessage message, CancellationToken end) =>
         CanAskHub && await streams.TakeAnyAsync([message.Subject], end) is false && await streams.TakeAnyAsync(options.Subjects, end) is { } takesOthers
             ? new HubRefusal(_acks.ExplainSilence(message.Sequence), StaysUnwanted(message, takesOthers))
-            : _queue.IsProbing && !CanAskHub ? new HubRefusal(_acks.ExplainSilence(message.Sequence), IsLasting: false)
+            : _queue.IsProbing && (!CanAskHub || streams.IsForbidden) ? new HubRefusal(_acks.ExplainSilence(message.Sequence), IsLasting: false)
             : null;
 
     /// <summary>A message that is offered again has lost its place already. A refused probe goes back to its own.</summary>

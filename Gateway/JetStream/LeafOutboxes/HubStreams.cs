@@ -11,6 +11,9 @@ internal sealed class HubStreams(RemoteApi api)
     private readonly HubMessages _messages = new(api);
     private readonly Dictionary<string, bool?> _answers = new(StringComparer.Ordinal);
 
+    /// <summary>Whether the hub has turned out to be one that may not be asked, so that waiting brings no answer.</summary>
+    public bool IsForbidden { get; private set; }
+
     /// <summary>Whether a stream takes a subject of any of these patterns; null if the hub cannot say now, or may not be asked.</summary>
     public async Task<bool?> TakeAnyAsync(IReadOnlyList<string> patterns, CancellationToken end)
     {
@@ -34,7 +37,9 @@ internal sealed class HubStreams(RemoteApi api)
     {
         try
         {
-            return await _messages.ListStreamsAsync(pattern, end) is { } names ? names.Count > 0 : null;
+            var names = await _messages.ListStreamsAsync(pattern, end);
+            IsForbidden = names is null;
+            return names is null ? null : names.Count > 0;
         }
         catch (IOException)
         {

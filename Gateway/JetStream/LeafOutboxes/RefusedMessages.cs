@@ -21,7 +21,13 @@ internal sealed class RefusedMessages(TimeProvider time)
     private readonly HashSet<string> _closed = new(StringComparer.Ordinal);
 
     /// <summary>The first refused message that has not been stored since.</summary>
-    private (ulong Sequence, long Since)? _oldest;
+    private ulong? _oldest;
+
+    /// <summary>The refused message that holds up the others now, and since when the outbox stands.</summary>
+    private (ulong Sequence, long Since)? _waiting;
+
+    /// <summary>The message that was stored while an earlier one was overdue. Those before it get no minute of their own.</summary>
+    private ulong _overtaker;
     private (ulong Sequence, string? Subject) _lastStored;
     private long _roundBegun;
     private long? _probeRefused;
@@ -31,7 +37,7 @@ internal sealed class RefusedMessages(TimeProvider time)
 
     public bool IsProbeDue => IsOverdue && (_probeRefused is not { } at || time.GetElapsedTime(at) >= ProbePause);
 
-    private bool IsOverdue => _oldest is { } oldest && time.GetElapsedTime(oldest.Since) >= Patience;
+    private bool IsOverdue => _waiting is { } waiting && time.GetElapsedTime(waiting.Since) >= Patience;
 
     /// <summary>Whether a message is worth a probe: it has another subject than the refused ones, or is smaller.</summary>
     public bool MayPass(StoredMessage message) =>
@@ -42,20 +48,23 @@ internal sealed class RefusedMessages(TimeProvider time)
     {
         if (_oldest is null || time.GetElapsedTime(_roundBegun) >= RoundTime)
         {
-            _oldest ??= (message.Sequence, time.GetTimestamp());
+            _oldest ??= message.Sequence;
             (_roundBegun, ProbedTo) = (time.GetTimestamp(), 0);
             _smallestBytes.Clear();
             _closed.Clear();
         }
 
         NoteSize(message);
-        var isOvertaken = IsOverdue && message.Sequence < _lastStored.Sequence;
+        _overtaker = IsOverdue ? _lastStored.Sequence : _overtaker;
+        var isOvertaken = message.Sequence < _overtaker;
         if (isOvertaken && message.Subject != _lastStored.Subject)
         {
             _closed.Add(message.Subject);
         }
 
-        return isOvertaken || _closed.Contains(message.Subject);
+        var isInTheWay = isOvertaken || _closed.Contains(message.Subject);
+        _waiting = isInTheWay ? null : (message.Sequence, _waiting?.Since ?? time.GetTimestamp());
+        return isInTheWay;
     }
 
     public void NoteRefusedProbe(StoredMessage message)
@@ -66,7 +75,8 @@ internal sealed class RefusedMessages(TimeProvider time)
 
     public void NoteStored(StoredMessage message)
     {
-        if (_oldest is not { } oldest)
+        _waiting = message.Sequence == _waiting?.Sequence ? null : _waiting;
+        if (_oldest is null)
         {
             return;
         }
@@ -78,11 +88,15 @@ internal sealed class RefusedMessages(TimeProvider time)
         }
 
         _lastStored = message.Sequence > _lastStored.Sequence ? (message.Sequence, message.Subject) : _lastStored;
-        _oldest = message.Sequence == oldest.Sequence ? null : _oldest;
+        _oldest = message.Sequence == _oldest ? null : _oldest;
     }
 
-    /// <summary>Notes that the outbox has no message up to a sequence any more.</summary>
-    public void ForgetUpTo(ulong sequence) => _oldest = _oldest?.Sequence <= sequence ? null : _oldest;
+    /// <summary>Notes that no message up to a sequence waits any more: each has left the outbox, or is set aside.</summary>
+    public void NoteFinished(ulong sequence, bool hasAside)
+    {
+        _waiting = _waiting?.Sequence <= sequence ? null : _waiting;
+        _oldest = !hasAside && _oldest <= sequence ? null : _oldest;
+    }
 
     private static int SizeOf(StoredMessage message) => message.Headers.Length + message.Payload.Length;
 

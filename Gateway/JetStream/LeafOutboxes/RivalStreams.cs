@@ -21,8 +21,8 @@ internal sealed class RivalStreams(TimeProvider time)
     /// <summary>Whether each known stream has always answered alone. The ack of such a stream counts at once.</summary>
     private readonly Dictionary<string, bool> _isAlone = new(StringComparer.Ordinal);
 
-    /// <summary>The number of streams that answer on a subject, and since when one of them is missing.</summary>
-    private readonly Dictionary<string, (int Count, long? ShortSince)> _expected = new(StringComparer.Ordinal);
+    /// <summary>The streams that answer on a subject, and since when one of them is missing.</summary>
+    private readonly Dictionary<string, (string[] Streams, long? ShortSince)> _expected = new(StringComparer.Ordinal);
 
     /// <summary>The streams that have shown another domain. Their refusals name none.</summary>
     private readonly HashSet<string> _foreign = new(StringComparer.Ordinal);
@@ -76,18 +76,31 @@ internal sealed class RivalStreams(TimeProvider time)
                 SetExpected(sent);
             }
         }
-        else if (sent.Answers.Count >= expected.Count || (expected.ShortSince is { } since && time.GetElapsedTime(since) >= SilenceTime))
+        else if (sent.Answers.Count >= expected.Streams.Length)
         {
+            SetExpected(sent);
+        }
+        else if (expected.ShortSince is { } since && time.GetElapsedTime(since) >= SilenceTime)
+        {
+            // The other subjects of a stream that has gone are learned again, so that they do not cost a minute each.
+            var gone = Array.FindAll(expected.Streams, stream => !sent.Answers.ContainsKey(stream));
+            foreach (var (subject, _) in _expected.Where(other => other.Value.Streams.Intersect(gone, StringComparer.Ordinal).Any()).ToList())
+            {
+                _expected.Remove(subject);
+            }
+
             SetExpected(sent);
         }
         else
         {
-            _expected[sent.Subject] = (expected.Count, expected.ShortSince ?? time.GetTimestamp());
+            _expected[sent.Subject] = (expected.Streams, expected.ShortSince ?? time.GetTimestamp());
         }
     }
 
     public bool HaveStored(ulong sequence) => _sent.TryGetValue(sequence, out var sent) && sent.Answers.Count > 0 && !sent.Answers.ContainsValue(false)
-        && (_expected.TryGetValue(sent.Subject, out var expected) ? sent.Answers.Count >= expected.Count : sent.Answers.Keys.All(_isAlone.GetValueOrDefault));
+        && (_expected.TryGetValue(sent.Subject, out var expected)
+            ? sent.Answers.Count >= expected.Streams.Length
+            : sent.Answers.Keys.All(_isAlone.GetValueOrDefault));
 
     /// <summary>A stream that has stored a message; null for none.</summary>
     public string? FindHolder(ulong sequence) => _sent.GetValueOrDefault(sequence)?.Answers.FirstOrDefault(static answer => answer.Value).Key;
@@ -95,7 +108,9 @@ internal sealed class RivalStreams(TimeProvider time)
     private void NoteRivals(Sent sent)
     {
         // On a new subject a third stream may yet answer, so its number is left to the conclusion, unless an ack has counted already.
-        if (_expected.TryGetValue(sent.Subject, out var expected) ? sent.Answers.Count >= expected.Count : sent.Answers.Keys.Any(_isAlone.GetValueOrDefault))
+        if (_expected.TryGetValue(sent.Subject, out var expected)
+            ? sent.Answers.Count >= expected.Streams.Length
+            : sent.Answers.Keys.Any(_isAlone.GetValueOrDefault))
         {
             SetExpected(sent);
         }
@@ -113,7 +128,7 @@ internal sealed class RivalStreams(TimeProvider time)
             _expected.Clear();
         }
 
-        _expected[sent.Subject] = (sent.Answers.Count, null);
+        _expected[sent.Subject] = ([.. sent.Answers.Keys], null);
     }
 
     /// <summary>A message, and whether each stream that has answered has stored it.</summary>

@@ -10,6 +10,9 @@ internal interface IHeldPublisher
     /// <summary>Whether a refused message is surely not stored, and is to be sent to its stream again.</summary>
     bool HoldsBack(RefusedPublish refused);
 
+    /// <summary>Whether it is the retained copy of a message, and a later one of its topic is retained already. It then counts as stored.</summary>
+    bool IsOutdated(RefusedPublish refused);
+
     /// <summary>Judges a refusal that no further try will mend, and returns the reason for the message's acknowledgement.</summary>
     /// <exception cref="MqttException">The connection must end.</exception>
     ReasonCode Judge(RefusedPublish refused, bool isAcknowledged);
@@ -176,6 +179,11 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         var done = burst.ToHashSet();
         foreach (var refused in notes.TakeAll() ?? [])
         {
+            if (client.IsOutdated(refused))
+            {
+                continue;
+            }
+
             var copy = burst[refused.Ticket];
             if (client.HoldsBack(refused))
             {

@@ -30,6 +30,8 @@ internal sealed partial class MqttConnection : IHeldPublisher
         || (refused is { Channel: not null, Verdict: { Reason: PublishRefusal.LeadershipLost or PublishRefusal.Restoring, IsInDoubt: false } }
             && !_account!.Stores.Log.Stream.HasRefused(refused) && !_account.Stores.Retained.HasRefused(refused));
 
+    public bool IsOutdated(RefusedPublish refused) => refused is { IsOvertaken: true, CanWait: true } && _account!.Stores.Retained.HasRefused(refused);
+
     public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
     {
         if (_account!.Stores.Retained.IsFenced(refused))
@@ -64,6 +66,11 @@ internal sealed partial class MqttConnection : IHeldPublisher
 
         foreach (var refused in all)
         {
+            if (IsOutdated(refused))
+            {
+                continue;
+            }
+
             if (HoldsBack(refused))
             {
                 (waiting ??= []).Add(refused);

@@ -37,7 +37,7 @@ internal sealed partial class AccountStores
         {
             Subject = copies.Subject,
             Headers = copies.Headers,
-            Owed = new OwedCopies(waiting.Exists(Log.Stream.HasRefused), waiting.Exists(Retained.HasRefused), current),
+            Owed = new OwedCopies(waiting.Exists(Log.Stream.HasRefused), waiting.Exists(Retained.HasRefused), current, will.Owed?.Since ?? Sessions.Now),
         };
     }
 

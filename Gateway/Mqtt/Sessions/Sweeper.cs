@@ -31,6 +31,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     private const int PageLength = 1024;
 
+    /// <summary>A will waits for room no longer, since the sessions that keep such wills use up the reserve of a full account.</summary>
+    private const uint LongestOwedSeconds = 86_400;
+
     /// <summary>After this time a sweep leaves further subjects to the next, so that wills are not held up.</summary>
     private static readonly TimeSpan PurgeTime = TimeSpan.FromSeconds(5);
 
@@ -152,9 +155,13 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                     work.Add(() => EndLostAsync(entry));
                 }
             }
-            else if (entry.Session.Record is { Will.Owed: not null } record)
+            else if (entry.Session.Record is { Will.Owed: { } owed } record)
             {
-                if (record.Subscriptions.Length > 0 && (entry.End <= now || entry.Left + (1000L * longest) <= now))
+                if (owed.Since + (1000L * Math.Min(longest ?? LongestOwedSeconds, LongestOwedSeconds)) <= now)
+                {
+                    work.Add(() => DropWillAsync(entry.Session));
+                }
+                else if (record.Subscriptions.Length > 0 && (entry.End <= now || entry.Left + (1000L * longest) <= now))
                 {
                     // The session ends without its will, which may wait for the very room that the session's messages take.
                     work.Add(() => AbandonAsync(entry.Session, (record with { Expiry = 0 }).Leave(now)));
@@ -194,6 +201,15 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         foreach (var page in work.Chunk(PageLength))
         {
             await Task.WhenAll(page.Select(static start => start()));
+        }
+    }
+
+    private async Task DropWillAsync(StoredSession session)
+    {
+        var record = session.Record!;
+        if (await AbandonAsync(session, record with { Will = null }))
+        {
+            LogWillDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name);
         }
     }
 
@@ -368,6 +384,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
     private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
+
+    [LoggerMessage(3439, LogLevel.Warning, "The will of MQTT session {Client} in account {Account} has waited too long for room, and is dropped")]
+    private static partial void LogWillDropped(ILogger logger, string client, string account);
 
     /// <summary>A subject of the log, with the number of its messages, and the sequence up to which no session waits for them.</summary>
     private sealed record LogSubject(string Name, long Count, ulong Floor);

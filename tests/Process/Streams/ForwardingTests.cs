@@ -408,6 +408,22 @@ public sealed class ForwardingTests : IAsyncDisposable
         Assert.Equal("56789", string.Concat((await centre.ReadAsync("SALES")).Select(static message => message.Payload[0]).Order()));
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task A_message_out_of_turn_that_gets_no_ack_holds_up_no_other_at_a_hub_that_may_not_be_asked()
+    {
+        const string Stream = """{"name":"SALES","subjects":["SALES.till1"],"discard":"new","max_bytes":""";
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(publish: "\"SALES.>\"")), "centre");
+        await centre.Connection.AskJetStreamAsync("STREAM.CREATE.SALES", Stream + "10000}");
+        var watcher = centre.Connection.Subscribe("SALES.till0");
+        var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(_port)));
+        await SellAsync(till, 1, 2, padding: 20_000);
+        await watcher.NextAsync();
+
+        await centre.Connection.AskJetStreamAsync("STREAM.UPDATE.SALES", Stream + "-1}");
+
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count == 1);
+    }
+
     [Theory, Trait("Stage", "extended")]
     [InlineData("", "\"SALES.>\", max_in_flight: 1")]
     [InlineData("\"subject_transform\":{\"src\":\"SALES.>\",\"dest\":\"ALL.>\"},", "\"SALES.>\"")]

@@ -65,6 +65,42 @@ public sealed class OutboxRulesTests
     }
 
     [Fact]
+    public void RefusedMessage_GetsAMinuteOfItsOwn_WhileAnotherIsAside()
+    {
+        var refused = new RefusedMessages(_time);
+        refused.Judge(Message(1, "full", 100));
+        _time.Advance(Minute);
+        refused.NoteStored(Message(2, "open", 100));
+        Assert.True(refused.Judge(Message(1, "full", 100)));
+
+        Assert.False(refused.Judge(Message(3, "open", 100)) || refused.IsProbeDue);
+        refused.NoteStored(Message(3, "open", 100));
+        _time.Advance(Minute);
+        refused.NoteStored(Message(5, "other", 100));
+        Assert.False(refused.Judge(Message(4, "open", 100)) || refused.IsProbeDue);
+        _time.Advance(Minute);
+        Assert.True(refused.Judge(Message(4, "open", 100)));
+    }
+
+    [Fact]
+    public void RivalThatHasGone_CostsOneMinuteForAllItsSubjects_AndOtherRivalsAreStillAwaited()
+    {
+        var rivals = new RivalStreams(_time);
+        Assert.True(Conclude(1, "a", "HUB", "GONE") && Conclude(2, "b", "HUB", "GONE") && Conclude(3, "c", "HUB", "DEPOT"));
+        Assert.False(Conclude(4, "a", "HUB"));
+        _time.Advance(Minute);
+        Assert.Equal([true, true, false], new[] { Conclude(4, "a", "HUB"), Conclude(5, "b", "HUB"), Conclude(6, "c", "DEPOT") });
+
+        bool Conclude(ulong sequence, string subject, params string[] streams)
+        {
+            rivals.Expect(sequence, subject);
+            Array.ForEach(streams, stream => rivals.Note(sequence, new RemotePubAck { Stream = stream, Seq = sequence }, mayBeOfHub: true));
+            rivals.Conclude(sequence);
+            return rivals.HaveStored(sequence);
+        }
+    }
+
+    [Fact]
     public void PayloadLimit_StaysBelowAMessageThatHasEndedAConnection_ForAnHour()
     {
         var limit = new HubPayloadLimit(_time);
