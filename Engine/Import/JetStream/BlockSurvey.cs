@@ -49,6 +49,9 @@ internal sealed class BlockSurvey
     /// <summary>The last sequence in the files. Later messages are of a Raft log, and nats-server may not have acted on them yet.</summary>
     public required ulong StoredTo { get; init; }
 
+    /// <summary>Whether rollups are passed over. nats-server 2.9 notes all deletions beside its blocks, and its rollups may have left older messages.</summary>
+    public bool IgnoresRollups { get; init; }
+
     public long Count { get; private set; }
 
     public long Bytes { get; private set; }
@@ -110,7 +113,7 @@ internal sealed class BlockSurvey
     /// </summary>
     private bool IsRolledUp(in BlockRecord record)
     {
-        if (!_hasRollups || _isAllRolledUp)
+        if (!_hasRollups || IgnoresRollups || _isAllRolledUp)
         {
             return _isAllRolledUp;
         }

@@ -131,6 +131,7 @@ public sealed class StreamMessages
         var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0)
         {
             StoredTo = LastSequence,
+            IgnoresRollups = _folder.Files.Any(static name => name.EndsWith(".idx", StringComparison.Ordinal)),
         };
         if (changes is not null)
         {

@@ -185,6 +185,14 @@ public sealed class ClusterTests : IAsyncDisposable
         var ofBayou = await ObserveAsync(Sites[2], followers: 2);
         await Task.WhenAll(bayous.Select(static server => server.KillAsync()));
         Assert.Equal(files, Sites.SelectMany(static site => site.ListNatsFiles()));
+
+        // After a kill, a cluster of nats-server 2.9 does not come back whole: it loses a consumer that has the name of a deleted one.
+        if (isKilled && Site.IsNats29)
+        {
+            await comparison.AssertStreamsAsBeforeAsync(ofBayou);
+            return;
+        }
+
         await StartNatsServersAsync();
         await comparison.AssertAsync(await ObserveAsync(Sites[0], followers: 0), ofBayou);
     }

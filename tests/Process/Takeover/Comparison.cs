@@ -56,6 +56,13 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
         AssertSame(expected, ofBayou);
     }
 
+    /// <summary>Compares with the time before the stop, without the consumers, and without PLAIN, of which 2.9 may show deleted messages.</summary>
+    public Task AssertStreamsAsBeforeAsync(List<string> ofBayou)
+    {
+        before.RemoveAll(static line => StreamOf(line) == "$G/PLAIN");
+        return AssertAsync(before, ofBayou.FindAll(static line => IsOfStreamItself(line) && StreamOf(line) != "$G/PLAIN"));
+    }
+
     public void Dispose() => _files.Dispose();
 
     private static bool IsOfStreamItself(string line) => line.Split(' ')[1] is not ("consumer" or "goes");
