@@ -130,6 +130,12 @@ internal sealed partial class Session
             }
         }
 
+        if (!IsPersistent)
+        {
+            var moved = (await Task.WhenAll(wanted.Where(static waiting => waiting.Qos == 2).Select(CompleteIfMovedAsync))).ToHashSet();
+            wanted.RemoveAll(moved.Contains);
+        }
+
         var moves = wanted.FindAll(static waiting => waiting.Qos == 2);
         if (IsPersistent)
         {
@@ -154,6 +160,33 @@ internal sealed partial class Session
         return true;
     }
 
+    private static byte[] IdOfMove(Waiting waiting) => Encoding.ASCII.GetBytes(
+        string.Create(CultureInfo.InvariantCulture, $"{waiting.Member!.Share.Key}:{waiting.Message.Sequence}:{waiting.Message.Timestamp}"));
+
+    /// <summary>
+    /// Returns a message, and completes it, if a lasting member has moved it into its inbox but has ended before the shared subscription knew. The log tells:
+    /// it takes a write with the id of the move for a repetition, and refuses any other, which expects an empty log.
+    /// </summary>
+    private async Task<Waiting?> CompleteIfMovedAsync(Waiting waiting)
+    {
+        try
+        {
+            var expectsEmptyLog = "NATS/1.0\r\nNats-Expected-Last-Sequence: 0\r\n\r\n"u8.ToArray();
+            if (await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), expectsEmptyLog, [], IdOfMove(waiting)) is not null)
+            {
+                waiting.Member!.Complete(waiting.Message.Sequence);
+                return waiting;
+            }
+        }
+        catch (MqttException exception) when (exception.IsStoreFull)
+        {
+            // A full store does not tell, and QoS 1 may come twice.
+            waiting.Qos = 1;
+        }
+
+        return null;
+    }
+
     /// <summary>The id is the same for every member, so the log stores no second copy if the message is dealt again after a crash.</summary>
     private async Task MoveToInboxAsync(Waiting waiting)
     {
@@ -172,8 +205,7 @@ internal sealed partial class Session
 
         try
         {
-            var id = string.Create(CultureInfo.InvariantCulture, $"{member.Share.Key}:{message.Sequence}:{message.Timestamp}");
-            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), headers, message.Payload, Encoding.ASCII.GetBytes(id));
+            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), headers, message.Payload, IdOfMove(waiting));
             member.Complete(message.Sequence);
         }
         catch (MqttException exception) when (exception.IsStoreFull)
