@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Clustering;
@@ -21,9 +22,17 @@ internal static class NewStore
         if (target.FreeBytes is var free && free < bytes)
         {
             throw new IOException(
-                $"The new store needs about {bytes} bytes, and {options.StoreLocation} has {free} free. Make room, or name a directory on another disk.");
+                $"The new store needs about {SizeOf(bytes)}, and {options.StoreLocation} has {SizeOf(free)} free. "
+                    + "Make room, or name a directory on another disk with -dir.");
         }
     }
+
+    public static string SizeOf(long bytes) => bytes switch
+    {
+        >= 1_000_000_000 => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e9:0.0} GB"),
+        >= 1_000_000 => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e6:0.0} MB"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{bytes} bytes"),
+    };
 
     /// <summary>Fills the store through <paramref name="write"/>, and completes it. Serializers are built unless the caller has them.</summary>
     /// <returns>A sentence for each limit of the server or of an account that the store exceeds.</returns>

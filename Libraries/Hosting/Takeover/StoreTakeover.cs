@@ -203,26 +203,20 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             log.Warn("Payloads and headers stay encrypted. Subjects, message ids and settings will be readable on the disk");
         }
 
-        log.Tell($"Found {plan.Streams.Count} streams with {plan.MessageCount} messages and {TakeoverLog.SizeOf(plan.Bytes)}. "
-            + $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}");
+        log.Tell($"Found {plan.Streams.Count} streams with {plan.MessageCount} messages and {NewStore.SizeOf(plan.Bytes)}. "
+            + $"The new store needs about {NewStore.SizeOf(plan.NeededBytes)}");
         return plan;
     }
 
     private void RequireRoom(TakeoverPlan plan, IImportTarget target)
     {
-        if (target is StagedStore { FreeBytes: var free } && free < plan.NeededBytes)
-        {
-            throw new SourceException(
-                $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}, and {options.StoreLocation} has {TakeoverLog.SizeOf(free)} free. "
-                    + "The files of nats-server stay, so make room, or name a directory on another disk with -dir.");
-        }
-
+        NewStore.RequireRoom(target, options, plan.NeededBytes);
         foreach (var (lender, room) in LenderRoom)
         {
             if (plan.NeededBytesAt(lender) is var needed && room < needed)
             {
                 throw new SourceException(
-                    $"Server {lender} needs about {TakeoverLog.SizeOf(needed)} for its replicas, and had {TakeoverLog.SizeOf(room)} free when it started. "
+                    $"Server {lender} needs about {NewStore.SizeOf(needed)} for its replicas, and had {NewStore.SizeOf(room)} free when it started. "
                         + "The files of nats-server stay, so make room there, and start it and this server again.");
             }
         }
@@ -239,7 +233,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             if (_time.GetElapsedTime(told) >= ProgressPause)
             {
                 told = _time.GetTimestamp();
-                log.Tell($"Taking over: {TakeoverLog.SizeOf(done)} of {TakeoverLog.SizeOf(total)}");
+                log.Tell($"Taking over: {NewStore.SizeOf(done)} of {NewStore.SizeOf(total)}");
             }
         };
     }

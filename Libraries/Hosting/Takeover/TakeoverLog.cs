@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Takeover;
@@ -7,13 +6,6 @@ namespace Bayou.Hosting.Takeover;
 internal sealed partial class TakeoverLog(Action<string> tell, Action<string> warn)
 {
     public static TakeoverLog To(ILogger logger) => new(line => LogLine(logger, line), line => LogWarning(logger, line));
-
-    public static string SizeOf(long bytes) => bytes switch
-    {
-        >= 1_000_000_000 => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e9:0.0} GB"),
-        >= 1_000_000 => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e6:0.0} MB"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{bytes} bytes"),
-    };
 
     public void Tell(string line) => tell(line);
 

@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Hosting.Stores;
 using Bayou.Import.JetStream;
 using Bayou.Records.Encryption;
 
@@ -93,7 +94,7 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
         consumer.Progress is { } progress ? progress.Pending.Select(static sequence => sequence - 1).Append(progress.LastSent).Min() : 0;
 
     private static string Describe(NatsStream stream) => stream.Messages is not { } messages ? "created empty, since no file has its messages"
-        : $"{messages.Count} messages up to sequence {messages.LastSequence}, {TakeoverLog.SizeOf(messages.Bytes)}"
+        : $"{messages.Count} messages up to sequence {messages.LastSequence}, {NewStore.SizeOf(messages.Bytes)}"
             + (stream.Server.Length > 0 ? $", from {stream.Server}" : "");
 
     /// <summary>A tenth is for ids and indexes.</summary>

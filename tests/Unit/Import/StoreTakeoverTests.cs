@@ -101,7 +101,7 @@ public sealed class StoreTakeoverTests : IDisposable
     {
         var files = new NatsFiles { IndexedBytes = 1UL << 55 }.WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (1, 3));
         await using var target = new StagedStore(_directory.Path);
-        var refusal = await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, target: target));
+        var refusal = await Assert.ThrowsAsync<IOException>(() => RunAsync(files, target: target));
         Assert.Matches("^The new store needs about .* GB, and .* has .* free", refusal.Message);
         Assert.Equal(["LOCK"], Directory.GetFileSystemEntries(_directory.Path).Select(Path.GetFileName));
     }
