@@ -130,7 +130,7 @@ public sealed class VerifyTests : IDisposable
             Files = new WatchedFiles(static () => throw new IOException("A piece is read.")),
         };
 
-        Expect(1, await RestoreAsync(), "has 10 free");
+        Expect(1, await RestoreAsync(), "has 10 bytes free");
     }
 
     [Fact]

@@ -81,11 +81,21 @@ public sealed class CalloutClientTests : IDisposable
     {
         var answer = _callouts.AskAsync(Question, _client.Connection);
         _time.Advance(TimeSpan.FromSeconds(1));
-        using var service = new Service(this, request => Answer(request), key: null);
-        while (!answer.IsCompleted)
+        var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var service = new Service(
+            this,
+            request =>
+            {
+                heard.TrySetResult();
+                return Answer(request);
+            },
+            key: null);
+
+        // A clock that ran on without a pause could use up the time for logins before another thread has sent the question or the answer.
+        while (!heard.Task.IsCompleted && !answer.IsCompleted)
         {
-            _time.Advance(TimeSpan.FromMilliseconds(10));
-            await Task.Yield();
+            _time.Advance(TimeSpan.FromMilliseconds(100));
+            await Task.WhenAny(heard.Task, Task.Delay(1, TestContext.Current.CancellationToken));
         }
 
         Assert.Equal("ann", (await answer).User?.Name);
