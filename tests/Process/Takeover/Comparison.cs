@@ -99,6 +99,10 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
             .Where(line => Site.IsNats29 || Unacknowledged.Any(start => line.StartsWith(start, StringComparison.Ordinal)))
             .Select(static line => string.Join(' ', line.Split(' ')[..7])));
 
+        // One replica of nats-server may keep a message pending whose ack is in their log, and delivers it again if it leads after the restart.
+        lines = [.. lines.Except(late.Except(actual).Where(line => sites.Length > 1 && line.Split(' ') is [_, "consumer", _, "gets", "again", ..]
+            && !Unacknowledged.Any(start => line.StartsWith(start, StringComparison.Ordinal))))];
+
         // After a kill, a cluster from before 2.11 may not act on the last entry in the log of a consumer, which is about one message.
         var unlike = late.Except(actual).Concat(actual.Except(late)).Select(static line => line.Split(' '))
             .Where(words => isKilled && sites.Length > 1 && Site.NatsVersion.Minor < 11 && words is [_, "consumer", _, "gets", ..])
