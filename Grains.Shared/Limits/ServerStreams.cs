@@ -7,6 +7,6 @@ public static class ServerStreams
 {
     public static bool IsOwn(string stream) => ChannelKey.Parse(stream).Name.StartsWith('$');
 
-    /// <summary>Whether it is one of the three in which an account has the sessions, the messages and the retained values of MQTT.</summary>
+    /// <summary>Whether it has sessions, messages or retained values of MQTT: one of Bayou's three, or one that a takeover has brought.</summary>
     public static bool IsOfMqtt(string stream) => ChannelKey.Parse(stream).Name.StartsWith("$MQTT_", StringComparison.Ordinal);
 }

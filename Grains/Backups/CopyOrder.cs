@@ -16,8 +16,9 @@ internal static class CopyOrder
             .ToList();
         while (channels.Count > 0)
         {
-            // Where streams copy each other in a circle, those go first that keep their messages anyway.
             var first = FindUncopied(channels, static channel => channel.Origins);
+
+            // Where streams copy each other in a circle, those go first that keep their messages anyway: by their limits, or else for a consumer.
             first = first.Count > 0 ? first : channels.FindAll(static channel => !KeepsForReaders(channel.Saved));
             first = first.Count > 0 ? first : FindUncopied(channels, static channel => channel.DirectOrigins);
             first = first.Count > 0 ? first : channels;

@@ -73,7 +73,11 @@ public sealed class RestoreCheck(RestoreTarget target) : IDisposable
             return;
         }
 
-        _refusals.AddRange(FindOtherId(BackupReader.ClusterIdOf(head)) is { } other ? [other] : []);
+        if (FindOtherId(BackupReader.ClusterIdOf(head)) is { } otherId)
+        {
+            _refusals.Add(otherId);
+        }
+
         _cipher = target.CreateCipher?.Invoke();
         if (target.CreateCipher is null && !head.KeyFingerprint.IsEmpty)
         {
