@@ -14,6 +14,9 @@ internal static class MessageScans
     private const int TargetBytes = 512 * 1024;
     private const int OverheadBytes = 64;
 
+    /// <summary>One subject more than may be selected, which shows that there are too many.</summary>
+    private const int MaxListed = MessageScan.MaxSubjects + 1;
+
     /// <summary>Messages of other subjects that are read in a row before the index is asked for the next match, which costs a look at each subject.</summary>
     private const int MaxMisses = 4096;
 
@@ -53,12 +56,16 @@ internal static class MessageScans
         return new ScanPage([.. page.Messages], pending);
     }
 
+    /// <summary>The newest message up to a sequence of each matching subject, ascending. A NATS Streaming channel has one subject.</summary>
+    public static async Task<List<ulong>> ListNewestAsync(ChannelReplica channel, SubjectFilter filter, ulong until, int maxCount = int.MaxValue) =>
+        channel.Stream is not null ? await channel.QueryStreamAsync(stream => stream.Subjects.ListNewest(filter, until, maxCount))
+        : Math.Min(until, channel.LastSequence) is var only && only >= channel.FirstSequence ? [only] : [];
+
     private static async Task<ScanPage> ReadNewestAsync(ChannelReplica channel, MessageScan scan, SubjectFilter filter)
     {
         var limit = scan.Before != 0 ? FirstSince(channel, scan.Before) - 1 : scan.UpTo > 0 ? scan.UpTo : ulong.MaxValue;
         var stored = channel.LastSequence;
-        var newest = channel.Stream is not null ? await channel.QueryStreamAsync(stream => FindNewest(stream.Subjects, filter, limit))
-            : Math.Min(limit, stored) is var only && only >= channel.FirstSequence ? [only] : [];
+        var newest = await ListNewestAsync(channel, filter, limit, MaxListed);
         if (newest.Count is 0 or > MessageScan.MaxSubjects)
         {
             return new ScanPage([], 0, AreTooMany: newest.Count > 0);
@@ -77,7 +84,7 @@ internal static class MessageScans
     {
         var (read, last, tail) = await channel.QueryStreamAsync(stream =>
         {
-            var newest = FindNewest(stream.Subjects, filter, limit);
+            var newest = stream.Subjects.ListNewest(filter, limit, MaxListed);
             if (newest.Count is 0 or > MessageScan.MaxSubjects)
             {
                 return (new ScanPage([], 0, AreTooMany: newest.Count > 0), 0UL, stream);
@@ -112,25 +119,6 @@ internal static class MessageScans
     private static ReplicaUnavailableException NotReadable() => new("The messages cannot be read yet.") { Reason = ReplicaUnavailability.Unknown };
 
     private static int BytesOf(MessageScan scan) => (int)Math.Clamp(scan.MaxBytes, TargetBytes, MaxNewestBytes);
-
-    /// <summary>The newest message up to a sequence of each matching subject, ascending. Stops at one subject more than may be selected.</summary>
-    private static List<ulong> FindNewest(SubjectIndex index, SubjectFilter filter, ulong limit)
-    {
-        var found = new List<ulong>();
-        var subjects = index.Subjects(filter);
-        while (found.Count <= MessageScan.MaxSubjects && subjects.MoveNext())
-        {
-            if (subjects.OldestSequence <= limit)
-            {
-                found.Add(subjects.NewestSequence <= limit
-                    ? subjects.NewestSequence
-                    : index.MatchingMessages(new SubjectFilter(subjects.Subject.ToArray()), limit + 1).Max(static message => message.Sequence));
-            }
-        }
-
-        found.Sort();
-        return found;
-    }
 
     private static ulong FirstSince(ChannelReplica channel, long time) => channel.TryFindByTime(time, out var first) ? first : channel.LastSequence + 1;
 

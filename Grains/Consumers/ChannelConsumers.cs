@@ -555,13 +555,7 @@ internal sealed partial class ChannelConsumers(
                 restarts |= delivery.HadLeftJobs;
             }
 
-            if (await NumberOfAsync(settings.Name) is { } number)
-            {
-                var record = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo);
-                delivery.Jobs?.SaveUnsure(settings.Name, record);
-                await channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
-            }
-
+            await delivery.LogSettingsAsync(settings);
             if (hasOtherFilter && !restarts)
             {
                 delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
@@ -711,32 +705,8 @@ internal sealed partial class ChannelConsumers(
         ulong FirstMatch(ulong from) => channel.Stream is not null && matches?.Next(first) is { } next && next >= from && next < last ? next : from;
     }
 
-    /// <summary>
-    /// The newest message of each subject that the consumer's filter matches, unless it is after <c>until</c>. A NATS Streaming channel has one subject.
-    /// </summary>
-    private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until)
-    {
-        if (channel.Stream is null)
-        {
-            return new(channel.CountAfter(0) > 0 && channel.LastSequence <= until ? [channel.LastSequence] : [], until);
-        }
-
-        return await channel.QueryStreamAsync(stream =>
-        {
-            var newest = new List<ulong>();
-            var subjects = stream.Subjects.Subjects(SubjectFilter.Of(settings.Filters) ?? SubjectFilter.All);
-            while (subjects.MoveNext())
-            {
-                if (subjects.NewestSequence <= until)
-                {
-                    newest.Add(subjects.NewestSequence);
-                }
-            }
-
-            newest.Sort();
-            return new NewestMessages([.. newest], until);
-        });
-    }
+    private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until) =>
+        new([.. await MessageScans.ListNewestAsync(channel, SubjectFilter.Of(settings.Filters) ?? SubjectFilter.All, until)], until);
 
     private async Task<MatchCount?> CountMatchesAsync(ConsumerSettings settings) =>
         SubjectFilter.Of(settings.Filters) is not { } filter ? null

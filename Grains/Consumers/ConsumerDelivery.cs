@@ -58,6 +58,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     private long? _nextAt;
     private int _samples;
 
+    /// <summary>The settings of the last change, which the log has before they take effect; null before the first.</summary>
+    private ConsumerSettings? _loggedSettings;
+
     /// <summary>The server is stopping: pull requests are no longer kept waiting.</summary>
     private bool _isClosed;
     private long _lastDeliveryTime;
@@ -207,6 +210,14 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return Progress is not { } progress || await progress.ReportAsync() ? null : throw ProposalQueue.NotLeader(leader: null);
     });
 
+    /// <summary>Writes changed settings into the log, unless the consumer is volatile. They take effect when the delivery resumes with them.</summary>
+    public Task LogSettingsAsync(ConsumerSettings settings) => Executor.RunAsync(async () =>
+    {
+        _loggedSettings = settings;
+        await LogRecordAsync();
+        return true;
+    });
+
     /// <summary>
     /// Changes the filter: the consumer gets <paramref name="newest"/> first, then the matching messages, or all messages if there is no filter.
     /// </summary>
@@ -259,7 +270,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         KeepInUse();
-        var (now, time, unsure) = (Now, UnixNow, (List<ulong>?)null);
+        var (now, time, unsure, hasLongerWait) = (Now, UnixNow, (List<ulong>?)null, false);
         foreach (var ack in acks)
         {
             Note(ack, time);
@@ -287,9 +298,13 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
                 isFinished = true;
             }
 
-            if (Jobs is { } jobs && jobs.MayHave(ack.Sequence) && ShareAnswer(jobs, ack, isFinished))
+            if (Jobs is { } jobs && jobs.MayHave(ack.Sequence))
             {
-                (unsure ??= []).Add(ack.Sequence);
+                hasLongerWait |= ack.Meaning == AckMeaning.Progress && jobs.IsUnsure(Settings.Name, ack.Sequence);
+                if (ShareAnswer(jobs, ack, isFinished))
+                {
+                    (unsure ??= []).Add(ack.Sequence);
+                }
             }
         }
 
@@ -297,6 +312,12 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         if (unsure is not null)
         {
             await RemoveJobs([.. unsure]);
+        }
+
+        if (hasLongerWait)
+        {
+            RequireRunning();
+            await LogRecordAsync();
         }
 
         if (isConfirmed && Progress is { } progress && !await progress.ReportAsync())
@@ -373,9 +394,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             // Messages that a reset skips in a work queue must stay, as must all before a future start sequence. This order of the entries ensures that even if
             // the leader is lost between them.
             var keepsSkipped = Channel.Stream?.Retention == StreamRetention.WorkQueue || after > Channel.LastSequence;
-            await MarkPassedAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
+            await MarkPassedAsync(keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
-            await MarkPassedAsync(number, Math.Min(PassedTo, after));
+            await MarkPassedAsync(Math.Min(PassedTo, after));
             RequireRunning();
         }
 
@@ -437,12 +458,22 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    private async Task MarkPassedAsync(ulong number, ulong passedTo)
+    private async Task MarkPassedAsync(ulong passedTo)
     {
         if (passedTo != PassedTo)
         {
             PassedTo = passedTo;
-            var record = ConsumerCodec.ToRecord(Settings, NewestUntil, passedTo);
+            await LogRecordAsync();
+        }
+    }
+
+    /// <summary>Replaces the consumer's record in the log. On the executor, so that no record with earlier settings can follow a later one.</summary>
+    private async Task LogRecordAsync()
+    {
+        if (_number is { } number)
+        {
+            var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo);
+            Jobs?.SaveUnsure(Settings.Name, record);
             await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
         }
     }

@@ -254,6 +254,23 @@ public sealed class SubjectIndex
         return sequence != 0;
     }
 
+    /// <summary>The newest message up to a sequence of each matching subject, ascending. Stops at <paramref name="maxCount"/> subjects.</summary>
+    public List<ulong> ListNewest(SubjectFilter filter, ulong until, int maxCount = int.MaxValue)
+    {
+        var found = new List<ulong>();
+        var subjects = new SubjectWalk(this, filter);
+        while (found.Count < maxCount && subjects.MoveNext())
+        {
+            if (subjects.Messages.TryFindNewest(until, out var newest))
+            {
+                found.Add(newest);
+            }
+        }
+
+        found.Sort();
+        return found;
+    }
+
     /// <summary>
     /// The matching messages before the given sequence, subject by subject: those that <see cref="TrimBelow(SubjectFilter, ulong)"/> would remove. The
     /// index must not change meanwhile.

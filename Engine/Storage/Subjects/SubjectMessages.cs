@@ -57,6 +57,26 @@ internal readonly ref struct SubjectMessages(ReadOnlySpan<byte> list, MessageBlo
         return count;
     }
 
+    /// <summary>The newest message up to this one; false if there is none.</summary>
+    public bool TryFindNewest(ulong until, out ulong sequence)
+    {
+        for (var block = blocks?.Find(until) ?? 0; block >= 0; block--)
+        {
+            var messages = new MessageList.Reader(this[block]);
+            while (messages.MoveNext())
+            {
+                if (messages.Sequence <= until)
+                {
+                    sequence = messages.Sequence;
+                    return true;
+                }
+            }
+        }
+
+        sequence = 0;
+        return false;
+    }
+
     /// <summary>The oldest message after this one; false if there is none.</summary>
     public bool TryFindNext(ulong after, out ulong sequence)
     {

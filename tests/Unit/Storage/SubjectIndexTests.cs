@@ -255,6 +255,8 @@ public sealed class SubjectIndexTests
             var messages = matching.SelectMany(static subject => subject.Value).Order().ToList();
             Assert.Equal(messages.Count(message => message.Sequence > at), index.CountAfter(filter, at));
             Assert.Equal(messages.Where(message => message.Sequence < at), index.MatchingMessages(filter, at).Order());
+            var newest = matching.Select(subject => subject.Value.LastOrDefault(message => message.Sequence <= at).Sequence);
+            Assert.Equal(newest.Where(static sequence => sequence > 0).Order(), index.ListNewest(filter, at));
 
             var next = messages.Find(message => message.Sequence > at);
             Assert.Equal(next.Sequence != 0, index.TryFindNext(filter, at, out var sequence));

@@ -135,6 +135,20 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal((1, 1), await CountAsync(consumer));
     }
 
+    [Fact]
+    public async Task NewestOfItsSubject_StaysChosenUnderANewLeader_AlthoughItHasASuccessor()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.1", "s.2", "s.1", "s.2");
+        await fixture.CreateAsync(Puller with { Start = ConsumerStart.LastPerSubject, Filters = ["s.>"] });
+        await fixture.PublishAsync("s.1");
+        fixture.Lead();
+        var consumer = (await fixture.Consumers.FindAsync(Puller.Name))!;
+        Assert.Equal(3UL, (await consumer.InspectAsync()).PendingCount);
+        await consumer.PullAsync(Order("inbox", batch: 3));
+        Assert.Equal([3UL, 4UL, 5UL], (await fixture.Inboxes["inbox"].ReceiveAsync(3)).Select(static arrival => arrival.Sequence));
+    }
+
     /// <summary>Those who read a bucket once stop at the message behind which nothing is said to come.</summary>
     [Theory]
     [InlineData("deleted")]

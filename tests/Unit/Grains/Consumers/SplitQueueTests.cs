@@ -290,6 +290,23 @@ public sealed class SplitQueueTests
         await fixture.AssertMessagesAsync();
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("subject")]
+    public async Task JobThatALostLeaderSentLast_KeepsTheTimeOfItsProgressUnderTheNextLeader(string order)
+    {
+        var whole = Whole with { OrderBy = order, Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.CreateAsync(Other);
+        await CountAfterAsync(fixture, 9 * Minute);
+        await AnswerAsync(fixture, new(1, AckMeaning.Progress));
+        fixture.Lead();
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
+        Assert.Equal(1UL, (await CountAfterAsync(fixture, 2 * Minute)).Other);
+        Assert.Equal(["s.a"], (await fixture.Consumers.FindAsync("c"))!.Settings.Filters);
+    }
+
     [Fact]
     public async Task JobThatALostLeaderSentLast_IsNotWaitedForAgainByEachLaterLeader()
     {
