@@ -87,7 +87,7 @@ public sealed class BackupLoad(
     {
         await RemoveStandInsAsync(end);
         var digest = await ReadBackAsync();
-        var held = await _loader.InspectAsync(new StreamQuestion(WantsMemory: end.Sources.Length > 0));
+        var held = await _loader.InspectAsync(new StreamQuestion(WantsMemory: end.Sources.Length > 0 || _wanted.Mirror is not null));
         Comparison.CompareLoaded(_wanted, end, held, digest);
         _wanted = Comparison.MakeRoom(_wanted, held, _largestLimit);
         await PutSourcesAsync(end, held);
@@ -179,7 +179,7 @@ public sealed class BackupLoad(
 
     private async Task PutSourcesAsync(LoadEnd end, StreamStats held)
     {
-        if (!_wanted.IsCapturing || end.Sources.Length == 0)
+        if (!_wanted.IsCapturing || (end.Sources.Length == 0 && (_wanted.Mirror is null || held.Memory is null)))
         {
             return;
         }
@@ -193,7 +193,15 @@ public sealed class BackupLoad(
 
         // A cluster gives no group number twice. A copy that forgot one here would take an earlier restore of its origin for news, and repeat all since.
         var isOfThisCluster = end.Cluster != Guid.Empty && end.Cluster == held.Memory.Cluster;
-        await _loader.PutSourcesAsync(isOfThisCluster ? end.Sources : Array.ConvertAll(end.Sources, OriginGroups.Forget));
+        var sources = isOfThisCluster ? end.Sources : Array.ConvertAll(end.Sources, OriginGroups.Forget);
+        if (_wanted.Mirror is not null)
+        {
+            // Other streams get this mark when their log ends as a copy, which that of a mirror never does.
+            var mirrored = isOfThisCluster ? Array.Find(sources, static mark => mark.Source == OriginGroups.MirrorKey + OriginGroups.Suffix) : null;
+            sources = [.. new RestoreMark(_loader.Group, end.LastSequence, mirrored?.Sequence ?? 0).ToOffsets(), .. sources];
+        }
+
+        await _loader.PutSourcesAsync(sources);
     }
 
     /// <summary>Switches the limits on while the stream is still closed, and counts what they leave. Returns the refusal of that change, if any.</summary>

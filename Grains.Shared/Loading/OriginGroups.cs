@@ -5,6 +5,9 @@ namespace Bayou.Grains.Shared.Loading;
 /// <summary>The marks among a stream's positions that name the groups of its origins. An external origin has the group 0.</summary>
 public static class OriginGroups
 {
+    /// <summary>Stands for the key of the origin in a mirror, which has only one.</summary>
+    public const string MirrorKey = "mirror ";
+
     /// <summary>Ends the key of such a mark.</summary>
     public const string Suffix = "\ngroup";
 

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
@@ -7,19 +8,20 @@ namespace Bayou.Grains.Backups;
 /// <summary>
 /// Puts the streams of a backup that copy others before their origins. Where nothing is pinned, no copy is then saved ahead of its origin. And an origin that
 /// is restored into a running cluster finds its copies when it opens: otherwise its retention would remove the messages that only they still need.
+/// A stream that stores what another one republishes counts as its copy, since such messages wait for no receiver.
 /// </summary>
 internal static class CopyOrder
 {
     public static IEnumerable<SavedChannel> CopiesFirst(IEnumerable<SavedChannel> saved)
     {
-        var channels = saved.Select(static channel => new Copy(channel, OriginsOf(channel, withConsumers: true), OriginsOf(channel, withConsumers: false)))
-            .ToList();
+        var channels = saved.Select(static channel => new Copy(channel)).ToList();
+        AddRepublishers(channels);
         while (channels.Count > 0)
         {
             var first = FindUncopied(channels, static channel => channel.Origins);
 
             // Where streams copy each other in a circle, those go first that keep their messages anyway: by their limits, or else for a consumer.
-            first = first.Count > 0 ? first : channels.FindAll(static channel => !KeepsForReaders(channel.Saved));
+            first = first.Count > 0 ? first : channels.FindAll(static channel => !channel.KeepsForReaders);
             first = first.Count > 0 ? first : FindUncopied(channels, static channel => channel.DirectOrigins);
             first = first.Count > 0 ? first : channels;
             foreach (var channel in first)
@@ -37,44 +39,74 @@ internal static class CopyOrder
     public static IEnumerable<(string Origin, string Copy)> FindUnserved(IEnumerable<SavedChannel> restored, IEnumerable<SavedChannel> absent)
     {
         var opened = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var (channel, isRestored) in restored.Select(static one => (one, true)).Concat(absent.Select(static one => (one, false))))
+        foreach (var (saved, isRestored) in restored.Select(static one => (one, true)).Concat(absent.Select(static one => (one, false))))
         {
-            foreach (var origin in OriginsOf(channel, withConsumers: false).Where(opened.Contains))
+            var channel = new Copy(saved);
+            foreach (var origin in channel.DirectOrigins.Where(opened.Contains))
             {
-                yield return (origin, channel.Stream);
+                yield return (origin, saved.Stream);
             }
 
-            if (isRestored && KeepsForReaders(channel))
+            if (isRestored && channel.KeepsForReaders)
             {
-                opened.Add(channel.Stream);
+                opened.Add(saved.Stream);
             }
         }
     }
 
-    private static List<Copy> FindUncopied(List<Copy> channels, Func<Copy, string[]> originsOf)
+    private static List<Copy> FindUncopied(List<Copy> channels, Func<Copy, IEnumerable<string>> originsOf)
     {
         var origins = channels.SelectMany(originsOf).ToHashSet(StringComparer.Ordinal);
         return channels.FindAll(channel => !origins.Contains(channel.Saved.Stream));
     }
 
-    private static bool KeepsForReaders(SavedChannel channel) => SettingsOf(channel) is { Retention: not StreamRetention.Limits };
-
-    /// <summary>A copy that reads by a consumer of its origin has its messages kept by that.</summary>
-    private static string[] OriginsOf(SavedChannel channel, bool withConsumers) => SettingsOf(channel) is not { } stream ? []
-        : [.. (stream.Mirror is { } mirror ? [mirror] : stream.Sources)
-            .Where(origin => origin.IsLocal && (withConsumers || origin.Consumer.Length == 0)).Select(origin => origin.KeyBeside(stream.Name))];
-
-    private static StreamSettings? SettingsOf(SavedChannel channel) => CreateChannel.Parser.ParseFrom(channel.Creation) is { Stream: { } stream } creation
-        ? StreamCodec.ToSettings(stream, creation.Name, creation.Replicas)
-        : null;
-
-    /// <summary>A stream with all its origins, and with those that it reads without a consumer.</summary>
-    private sealed class Copy(SavedChannel saved, string[] origins, string[] directOrigins)
+    private static void AddRepublishers(List<Copy> channels)
     {
-        public SavedChannel Saved => saved;
+        var destinations = new StreamSubjects();
+        foreach (var stream in channels.Select(static channel => channel.Settings))
+        {
+            if (stream?.Republish is { Mapping.Destination: { Length: > 0 } destination })
+            {
+                // A function may make any number of tokens.
+                var fixedTokens = destination.Split('.').TakeWhile(static token => !token.StartsWith('$') || !token[1..].All(char.IsAsciiDigit))
+                    .TakeWhile(static token => !token.StartsWith("{{", StringComparison.Ordinal));
+                var start = string.Join('.', fixedTokens);
+                destinations.Add([start == destination ? start : $"{start}.{ChannelPattern.All}".TrimStart('.')], stream.Name);
+            }
+        }
 
-        public string[] Origins => origins;
+        foreach (var channel in channels)
+        {
+            channel.Origins.AddRange(channel.Settings is { } stream ? destinations.FindOthers(stream.Subjects, stream.Name) : []);
+        }
+    }
 
-        public string[] DirectOrigins => directOrigins;
+    /// <summary>A stream or channel with the streams of its own cluster that it gets messages from.</summary>
+    private sealed class Copy
+    {
+        public Copy(SavedChannel saved)
+        {
+            Saved = saved;
+            if (CreateChannel.Parser.ParseFrom(saved.Creation) is { Stream: { } record } creation)
+            {
+                var stream = Settings = StreamCodec.ToSettings(record, creation.Name, creation.Replicas);
+                foreach (var origin in (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal))
+                {
+                    Origins.Add(origin.KeyBeside(stream.Name));
+                    DirectOrigins.AddRange(origin.Consumer.Length == 0 ? [Origins[^1]] : []);
+                }
+            }
+        }
+
+        public SavedChannel Saved { get; }
+
+        public StreamSettings? Settings { get; }
+
+        public List<string> Origins { get; } = [];
+
+        /// <summary>Those that it reads without a consumer, which would keep the messages for it.</summary>
+        public List<string> DirectOrigins { get; } = [];
+
+        public bool KeepsForReaders => Settings is { Retention: not StreamRetention.Limits };
     }
 }

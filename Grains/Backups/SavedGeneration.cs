@@ -1,9 +1,7 @@
 using Bayou.Grains.Channels.Log;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Shared.Limits;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
@@ -39,9 +37,7 @@ public sealed class SavedGeneration
     internal Generation Content { get; }
 
     /// <summary>The streams of the backup that a selection leaves out.</summary>
-    private IEnumerable<SavedChannel> Unselected { get; init; } = [];
-
-    private IEnumerable<SavedChannel> InOrderOfRestores => CopyOrder.CopiesFirst(Content.Channels.Reverse());
+    internal IEnumerable<SavedChannel> Unselected { get; private init; } = [];
 
     /// <summary>Narrows it down to an account, to a stream or channel, or to both.</summary>
     /// <exception cref="IOException">It has no such thing.</exception>
@@ -53,44 +49,6 @@ public sealed class SavedGeneration
         return selected.Content.Channels.Count > 0 || (account, stream) is (null, null)
             ? selected
             : throw new IOException($"Backup {Name} has {(key is null ? $"nothing of account {account}" : $"no stream {key}")}.");
-    }
-
-    /// <summary>Splits it into what a cluster lacks, and what it has by the same names.</summary>
-    /// <exception cref="IOException">The cluster has a part of one, from a restore that is not finished.</exception>
-    public async Task<(SavedGeneration Missing, SavedGeneration Existing)> CompareAsync(IBackupSource cluster)
-    {
-        var present = (await ListAsync(cluster)).ToLookup(static channel => channel.Stream, StringComparer.Ordinal);
-        return Content.Channels.SelectMany(Rivals).FirstOrDefault(static rival => rival.IsUnfinished) is { } unfinished
-            ? throw new IOException($"An earlier restore of {unfinished.Stream} is not finished. If it has broken off, delete the stream.")
-            : (Where(channel => !Rivals(channel).Any()), Where(channel => Rivals(channel).Any()));
-
-        // Two channels of NATS Streaming, such as a.b and a_b, may have one name as streams.
-        IEnumerable<SavedChannel> Rivals(SavedChannel saved) =>
-            present[saved.Stream].Where(other => other.Name == saved.Name || !other.Creation.IsEmpty || !saved.Creation.IsEmpty);
-    }
-
-    /// <summary>
-    /// Each stream on its own, in the steps of a restore into a running cluster. An account's streams of MQTT are one step: between two of them a device could
-    /// connect, and have the others made empty.
-    /// </summary>
-    public IEnumerable<SavedGeneration[]> Split() => InOrderOfRestores
-        .GroupBy(static channel => ServerStreams.IsOfMqtt(channel.Stream) ? (ChannelKey.Parse(channel.Name).Account, "") : ("", channel.Name))
-        .Select(step => step.Select(channel => new SavedGeneration(_read, Name, new Generation { Head = Content.Head, Channels = { channel } })).ToArray());
-
-    /// <summary>Returns a sentence for each stream that would drop the messages of a copy which is not restored with it.</summary>
-    /// <exception cref="IOException">Such a copy is restored too, but cannot come first.</exception>
-    public async Task<List<string>> FindUnservedCopiesAsync(IBackupSource cluster)
-    {
-        if (CopyOrder.FindUnserved(InOrderOfRestores, absent: []).FirstOrDefault() is ({ } origin, { } copy))
-        {
-            throw new IOException(
-                $"Streams copy each other in a circle, and {origin} would drop what it keeps for {copy}. Nothing was changed. Restore into a new store.");
-        }
-
-        var present = (await ListAsync(cluster)).Concat(Content.Channels).Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
-        return [.. CopyOrder.FindUnserved(Content.Channels, Unselected.Where(channel => !present.Contains(channel.Stream)))
-            .Where(pair => !present.Contains(pair.Copy))
-            .Select(static pair => $"Stream {pair.Origin} may drop the messages that it keeps for {pair.Copy}, unless you restore {pair.Copy} first.")];
     }
 
     /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that is damaged.</summary>
@@ -172,10 +130,9 @@ public sealed class SavedGeneration
         await BackupPartHeader.WriteAsync(target, BackupPart.End, new Generation { Remarks = { Content.Remarks } }.ToByteArray(), cancellation);
     }
 
-    private static async Task<IEnumerable<SavedChannel>> ListAsync(IBackupSource cluster) =>
-        Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels;
+    internal SavedGeneration Only(SavedChannel channel) => new(_read, Name, new Generation { Head = Content.Head, Channels = { channel } });
 
-    private SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
+    internal SavedGeneration Where(Func<SavedChannel, bool> isWanted) =>
         new(_read, Name, new Generation { Head = Content.Head, Channels = { Content.Channels.Where(isWanted) }, Remarks = { Content.Remarks } })
         {
             Unselected = Unselected.Concat(Content.Channels.Where(channel => !isWanted(channel))),

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage.Subjects;
@@ -49,13 +50,28 @@ internal static class StreamExcerpts
         return excerpt with { Messages = Array.FindAll(excerpt.Messages, message => message.Sequence <= last), Last = last, GoneIds = page.Ids };
     }
 
-    /// <summary>Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages.</summary>
-    public static async Task<StreamExcerpt> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after)
+    /// <summary>
+    /// Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages. A restored mirror that is
+    /// still behind that stream cannot tell yet. It waits for its next message, at most <paramref name="wait"/>, and answers with nothing.
+    /// </summary>
+    public static async Task<StreamExcerpt> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after, TimeSpan wait)
     {
-        var restored = await channel.QueryAsync(static machine => RestoreMark.Read(machine.Sources));
+        var (restored, mirror) = await channel.QueryAsync(
+            static machine => (RestoreMark.Read(machine.Sources), CopyMarks.Read(machine.Sources, OriginGroups.MirrorKey)));
         var isRestored = restored.Group == origin.Group && report.Origin != default;
-        var common = Math.Min(after, isRestored ? restored.Last : channel.LastSequence);
+
+        // Behind its backup, a mirror gets the messages again that it had. Where its origin may have been restored too, only their times show which those are.
+        var getsSameMessages = isRestored && channel.Stream?.Mirror is not null && report.Origin.Created == origin.Created && mirror.From <= restored.Last
+            && (report.LastTimestamp > 0 || (restored.Mirrored != 0 && restored.Mirrored == mirror.Origin.Group));
+        var last = channel.LastSequence;
+        var common = Math.Min(after, isRestored && !getsSameMessages ? restored.Last : last);
         common = report.LastTimestamp > 0 ? Math.Min(common, FindBefore(channel, report.LastTimestamp + 1)) : common;
+        if (getsSameMessages && common == last && last < after)
+        {
+            await channel.WaitForMessageAsync(last, wait);
+            return new StreamExcerpt([], after, 0);
+        }
+
         return new StreamExcerpt([], common, channel.CountAfter(common)) { Origin = origin, IsRestored = isRestored };
     }
 

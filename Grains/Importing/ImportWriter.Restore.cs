@@ -10,7 +10,6 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Sessions;
 using Bayou.Grains.Shared.Loading;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage;
 
@@ -188,9 +187,9 @@ public sealed partial class ImportWriter
     /// <summary>Notes where the backup of a stream ends, and makes the stream forget the groups of its origins.</summary>
     private static void MarkRestored(ChannelStateMachine machine, GroupId group)
     {
-        var forgotten = machine.Sources.Select(static at => OriginGroups.Forget(new SourceOffset(at.Key, at.Value)))
-            .Where(OriginGroups.IsForgotten).Select(static at => new SourcePosition { Source = at.Source, Sequence = at.Sequence });
-        var remains = new Remains { Sources = { new RestoreMark(group.Value, machine.LastSequence).ToRecords(), forgotten } };
+        var forgotten = machine.Sources.Select(static at => OriginGroups.Forget(new SourceOffset(at.Key, at.Value))).Where(OriginGroups.IsForgotten);
+        var marks = new RestoreMark(group.Value, machine.LastSequence).ToOffsets().Concat(forgotten);
+        var remains = new Remains { Sources = { marks.Select(static at => new SourcePosition { Source = at.Source, Sequence = at.Sequence }) } };
         machine.Apply(new ChannelCommand { Trim = new Trim { Remains = remains } });
     }
 

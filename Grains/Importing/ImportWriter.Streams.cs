@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Records;
@@ -63,7 +64,7 @@ public sealed partial class ImportWriter
                 && machine.LastSequence > 0 && origin.Stream.Source.Messages?.LastSequence >= machine.LastSequence)
             {
                 var marks = new CopyMarks(new StreamIncarnation(origin.Group.Value, origin.Stream.Settings.Created), machine.LastSequence, From: 0);
-                machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { marks.ToRecords(CopyMarks.MirrorKey) } } } });
+                machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { marks.ToRecords(OriginGroups.MirrorKey) } } } });
             }
 
             foreach (var consumer in stream.Consumers)

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.MirrorsAndSources;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Storage.Subjects;
 
@@ -54,7 +55,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var after = request.Since == 0 ? request.After : StreamExcerpts.FindBefore(channel, request.Since);
         if (request.Report is { } report && report.Origin != origin)
         {
-            return await StreamExcerpts.IntroduceAsync(channel, origin, report, after);
+            return await StreamExcerpts.IntroduceAsync(channel, origin, report, after, WatchTime);
         }
 
         if (request.Copier.Length > 0 || request.Consumer is not null)
@@ -131,7 +132,7 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         if (channel.Stream is not null)
         {
-            await channel.LogSourcesAsync(stream => stream.Sources.Mark(new RestoreMark(channel.Group.Value, copy.Last)));
+            await channel.LogSourcesAsync(stream => stream.Sources.Restore(new RestoreMark(channel.Group.Value, copy.Last).ToOffsets()));
         }
 
         var account = ChannelKey.Parse(Name.Value);

@@ -4,6 +4,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Storage.Subjects;
 

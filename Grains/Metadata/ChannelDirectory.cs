@@ -368,7 +368,7 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
     }
 
     /// <summary>Another stream whose subjects overlap this stream's; null if there is none.</summary>
-    private string? WhoHas(StreamRecord stream) => _subjects.FindOther(stream.Subjects, stream.Name);
+    private string? WhoHas(StreamRecord stream) => _subjects.FindOthers(stream.Subjects, stream.Name).FirstOrDefault();
 
     private void Change(Func<ChannelPlacement, ChannelPlacement> change)
     {

@@ -5,7 +5,6 @@ namespace Bayou.Grains.Metadata;
 
 /// <summary>
 /// Records which stream owns which subjects, in a tree per account, so that checking whether a subject is taken costs no more with many streams than with few.
-/// No two subjects in a tree overlap, unless they belong to the same stream.
 /// </summary>
 internal sealed class StreamSubjects
 {
@@ -31,9 +30,9 @@ internal sealed class StreamSubjects
 
     public void Clear() => _accounts.Clear();
 
-    /// <summary>Another stream of the owner's account whose subjects overlap these; null if there is none.</summary>
-    public string? FindOther(IEnumerable<string> subjects, string owner) =>
-        subjects.SelectMany(TreeOf(owner).FindOverlapping).FirstOrDefault(other => other != owner);
+    /// <summary>The other streams of the owner's account whose subjects overlap these, some of them more than once.</summary>
+    public IEnumerable<string> FindOthers(IEnumerable<string> subjects, string owner) =>
+        subjects.SelectMany(TreeOf(owner).FindOverlapping).Where(other => other != owner);
 
     private PatternTree<string> TreeOf(string owner)
     {

@@ -2,6 +2,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.MirrorsAndSources;
@@ -24,7 +25,7 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
     /// <summary>The distance from the origin's sequences to the mirror's.</summary>
     private ulong _offset;
 
-    protected override string Key => CopyMarks.MirrorKey;
+    protected override string Key => OriginGroups.MirrorKey;
 
     protected override async Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks)
     {

@@ -10,7 +10,6 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Loading;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 

@@ -1,31 +1,83 @@
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Grains.Restores;
 
-/// <summary>Checks the subjects of all streams of a backup against a running cluster, so that a restore is refused before it changes anything.</summary>
-public static class SubjectConflicts
+/// <summary>Holds a backup against a running cluster, so that a restore is refused before it changes anything, and puts its steps in order.</summary>
+public sealed class RestorePlan
 {
-    /// <exception cref="IOException">A stream of the cluster has subjects of one in the backup.</exception>
-    public static async Task RequireNoneAsync(SavedGeneration backup, IBackupSource cluster)
+    private readonly ILookup<string, SavedChannel> _present;
+    private readonly List<SavedChannel> _order;
+
+    private RestorePlan(SavedGeneration backup, IEnumerable<SavedChannel> present)
+    {
+        _present = present.ToLookup(static channel => channel.Stream, StringComparer.Ordinal);
+        (Missing, Existing) = (backup.Where(channel => !RivalsOf(channel).Any()), backup.Where(channel => RivalsOf(channel).Any()));
+        _order = [.. CopyOrder.CopiesFirst(Missing.Content.Channels.Reverse())];
+    }
+
+    /// <summary>The part of the backup that the cluster lacks.</summary>
+    public SavedGeneration Missing { get; }
+
+    /// <summary>The part that it has by the same names.</summary>
+    public SavedGeneration Existing { get; }
+
+    /// <summary>
+    /// Each missing stream on its own. An account's streams of MQTT are one step: between two of them a device could connect, and have the others made empty.
+    /// </summary>
+    public IEnumerable<SavedGeneration[]> Steps => _order
+        .GroupBy(static channel => ServerStreams.IsOfMqtt(channel.Stream) ? (ChannelKey.Parse(channel.Name).Account, "") : ("", channel.Name))
+        .Select(step => step.Select(Missing.Only).ToArray());
+
+    /// <exception cref="IOException">The cluster has a part of a stream, from a restore that is not finished.</exception>
+    public static async Task<RestorePlan> MakeAsync(SavedGeneration backup, IBackupSource cluster)
+    {
+        var plan = new RestorePlan(backup, Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels);
+        return backup.Content.Channels.SelectMany(plan.RivalsOf).FirstOrDefault(static rival => rival.IsUnfinished) is { } unfinished
+            ? throw new IOException($"An earlier restore of {unfinished.Stream} is not finished. If it has broken off, delete the stream.")
+            : plan;
+    }
+
+    /// <exception cref="IOException">A stream of the cluster has subjects of a missing one.</exception>
+    public void RequireFreeSubjects()
     {
         var taken = new StreamSubjects();
-        foreach (var present in StreamsOf(Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span)))
+        foreach (var present in StreamsOf(_present.SelectMany(static channels => channels)))
         {
             taken.Add(present.Subjects, present.Name);
         }
 
-        foreach (var saved in StreamsOf(backup.Content))
+        foreach (var saved in StreamsOf(Missing.Content.Channels))
         {
-            if (taken.FindOther(saved.Subjects, saved.Name) is { } other)
+            if (taken.FindOthers(saved.Subjects, saved.Name).FirstOrDefault() is { } other)
             {
                 throw new IOException($"Stream {other} has subjects of stream {saved.Name} in the backup, and nothing was changed.");
             }
         }
     }
 
-    private static IEnumerable<StreamRecord> StreamsOf(Generation generation) => generation.Channels
-        .Where(static channel => !channel.Creation.IsEmpty).Select(static channel => CreateChannel.Parser.ParseFrom(channel.Creation).Stream);
+    /// <summary>Returns a sentence for each stream that would drop the messages of a copy which is not restored with it.</summary>
+    /// <exception cref="IOException">Such a copy is restored too, but cannot come first.</exception>
+    public List<string> FindUnservedCopies()
+    {
+        if (CopyOrder.FindUnserved(_order, absent: []).FirstOrDefault() is ({ } origin, { } copy))
+        {
+            throw new IOException(
+                $"Streams copy each other in a circle, and {origin} would drop what it keeps for {copy}. Nothing was changed. Restore into a new store.");
+        }
+
+        return [.. CopyOrder.FindUnserved(_order, Missing.Unselected.Where(channel => !_present.Contains(channel.Stream)))
+            .Select(static pair => $"Stream {pair.Origin} may drop the messages that it keeps for {pair.Copy}, unless you restore {pair.Copy} first.")];
+    }
+
+    private static IEnumerable<StreamRecord> StreamsOf(IEnumerable<SavedChannel> channels) =>
+        channels.Where(static channel => !channel.Creation.IsEmpty).Select(static channel => CreateChannel.Parser.ParseFrom(channel.Creation).Stream);
+
+    /// <summary>Two channels of NATS Streaming, such as a.b and a_b, may have one name as streams.</summary>
+    private IEnumerable<SavedChannel> RivalsOf(SavedChannel saved) =>
+        _present[saved.Stream].Where(other => other.Name == saved.Name || !other.Creation.IsEmpty || !saved.Creation.IsEmpty);
 }

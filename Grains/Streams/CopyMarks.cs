@@ -13,9 +13,6 @@ namespace Bayou.Grains.Streams;
 /// <param name="From">The first sequence of the copy since the origin was replaced; 0 if it never was.</param>
 internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong PassedTo, ulong From)
 {
-    /// <summary>Stands for the key of the origin in a mirror, which has only one.</summary>
-    public const string MirrorKey = "mirror ";
-
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 
@@ -48,22 +45,4 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         .. First == 0 && logged.First == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nfirst", Sequence = First }],
         .. Ahead == 0 && logged.Ahead == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nahead", Sequence = (ulong)Ahead }],
     ];
-}
-
-/// <summary>
-/// Where the backup ended from which a stream was restored: copies of an earlier incarnation have nothing in common with it beyond. Kept in the log like the
-/// <see cref="CopyMarks"/>.
-/// </summary>
-/// <param name="Group">The incarnation that the restore has made. Backups of the stream take the mark along, where it does not count.</param>
-/// <param name="Last">The last sequence of the backup.</param>
-internal readonly record struct RestoreMark(ulong Group, ulong Last)
-{
-    private const string GroupKey = "\nrestored as";
-    private const string LastKey = "\nrestored to";
-
-    public static bool IsKey(string key) => key is GroupKey or LastKey;
-
-    public static RestoreMark Read(IReadOnlyDictionary<string, ulong> logged) => new(logged.GetValueOrDefault(GroupKey), logged.GetValueOrDefault(LastKey));
-
-    public SourcePosition[] ToRecords() => [new() { Source = GroupKey, Sequence = Group }, new() { Source = LastKey, Sequence = Last }];
 }

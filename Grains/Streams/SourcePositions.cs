@@ -46,9 +46,6 @@ internal sealed class SourcePositions
         Load(positions);
     }
 
-    /// <summary>Has the end of the stream's own backup written into the log.</summary>
-    public void Mark(RestoreMark mark) => _news.AddRange(mark.ToRecords());
-
     /// <summary>Whether a message between two sequences is the only record of a position.</summary>
     public bool AreShownBy(ulong first, ulong last) => _newest.Values.Any(source => first <= source.Own && source.Own <= last);
 

@@ -54,8 +54,8 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         var chosen = folder is not null ? await _place.SelectAsync(parse, folder)
             : file is { CanSeek: true } ? _place.Select(parse, BackupFile.Open(file, Path.GetFileName(from)))
             : throw new IOException("The backup is checked before anything is changed, and so read twice. Save it to a file, and name that.");
-        var cluster = new RemoteBackupSource(client, cancellation);
-        var (missing, existing) = await chosen.CompareAsync(cluster);
+        var plan = await RestorePlan.MakeAsync(chosen, new RemoteBackupSource(client, cancellation));
+        var (missing, existing) = (plan.Missing, plan.Existing);
         if (existing.Streams.Count > 0 && !parse.GetValue(_skip))
         {
             throw new IOException(
@@ -63,15 +63,15 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
                 + string.Join('\n', ["Delete what is to be replaced, or add --skip-existing.", .. AdviseOn(existing)]));
         }
 
-        await SubjectConflicts.RequireNoneAsync(missing, cluster);
-        string[] warnings = [.. await missing.FindUnservedCopiesAsync(cluster), .. FindLogsWithoutSessions(missing), .. AdviseOn(existing)];
+        plan.RequireFreeSubjects();
+        string[] warnings = [.. plan.FindUnservedCopies(), .. FindLogsWithoutSessions(missing), .. AdviseOn(existing)];
 
         // Keys and limits are the server's to check.
         using var check = new RestoreCheck(new RestoreTarget(console.Time.GetUtcNow()));
         await BackupPlace.RequireWholeAsync(missing, check, console.Output);
         await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
         await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. warnings, .. check.ClosedCopies]));
-        foreach (var step in missing.Split())
+        foreach (var step in plan.Steps)
         {
             await console.Output.WriteAsync(string.Concat(parse.GetValue(console.DryRun)
                 ? step.Select(static stream => $"Would restore {PayloadText.Escape(stream.Streams[0])}.\n")

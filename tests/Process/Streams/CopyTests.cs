@@ -152,6 +152,49 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
         await client.ExpectAsync(_copy, "d e f");
     }
 
+    /// <summary>The mirror between them is restored from an older backup, and the source has no message left that shows a time.</summary>
+    [Theory]
+    [InlineData("stays")]
+    [InlineData("is purged")]
+    [InlineData("is restored too")]
+    public async Task SourceThatIsAheadOfARestoredMirror_GetsJustTheNewMessages(string origin)
+    {
+        await using var client = await FillAsync("", "a");
+        var mirror = $"M{_copy}";
+        var source = $$"""  "sources":[{"name":"{{mirror}}"}],""";
+        await client.PutCopyAsync(mirror, Mirror);
+        await client.ExpectAsync(mirror, "a");
+        var (restoreOriginAsync, restoreMirrorAsync) = (await client.SaveAsync(_origin), await client.SaveAsync(mirror));
+        await PublishAsync(client, "b", "c");
+        await client.PutCopyAsync(_copy, source);
+        await client.ExpectAsync(_copy, "a b c");
+        await client.PutCopyAsync(_copy, "", "UPDATE");
+        await client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_copy}");
+
+        await (origin switch
+        {
+            "is purged" => client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_origin}"),
+            "is restored too" => restoreOriginAsync(),
+            _ => Task.CompletedTask,
+        });
+        await restoreMirrorAsync();
+        if (origin == "is purged")
+        {
+            // The source meets the mirror while that is still behind it.
+            await client.PutCopyAsync(_copy, source, "UPDATE");
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
+            while ((await client.Connection.AskJetStreamAsync($"STREAM.INFO.{_copy}")).GetProperty("sources")[0].GetProperty("active").GetInt64() < 0)
+            {
+                await Task.Delay(20, timeout.Token);
+            }
+        }
+
+        await PublishAsync(client, "d", "e", "f");
+        await client.ExpectAsync(mirror, origin == "stays" ? "a b c d e f" : "a d e f");
+        await client.PutCopyAsync(_copy, source, "UPDATE");
+        await client.ExpectAsync(_copy, "d e f");
+    }
+
     [Fact]
     public async Task MirrorOfARestoredOrigin_KeepsWhatItHas_AndGetsWhatFollowsTheBackup()
     {

@@ -65,6 +65,20 @@ public sealed class LiveRestoreCommandTests : IDisposable
         Assert.EndsWith($"restore {direct}.\nWould restore {byConsumer}.\n", (await RestoreAsync(queues, "--dry-run")).Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("seen.>", false)]
+    [InlineData("seen.>", true)]
+    [InlineData("seen.{{wildcard(1)}}", false)]
+    [InlineData("seen.{{wildcard(1)}}", true)]
+    public async Task StreamThatStoresRepublishedMessages_ComesBeforeTheirPublisher(string destination, bool isReversed)
+    {
+        var republish = new StreamRepublish(new SubjectMapping(destination.EndsWith('>') ? "O.>" : "O.*", destination), HasHeadersOnly: false);
+        StreamSettings[] streams =
+            [Copy("C", "O") with { Republish = republish }, SampleBackup.Stream("O"), SampleBackup.Stream("SEEN") with { Subjects = ["seen.a"] }];
+        var restored = await RestoreAsync(isReversed ? [.. streams.Reverse()] : streams, "--dry-run");
+        Assert.EndsWith("Would restore SEEN.\nWould restore C.\nWould restore O.\n", restored.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task StreamsOfMqtt_AreAllClosedBeforeOneOpens_AndKeptWaiting()
     {

@@ -19,13 +19,13 @@ public sealed class StreamSubjectsTests
             {
                 var subject = NewSubject(random);
                 var others = taken.Where(other => Wildcards.Overlap(other.Key, subject)).ToList();
-                var found = subjects.FindOther([subject], owner: "nobody");
+                var found = subjects.FindOthers([subject], owner: "nobody").FirstOrDefault();
                 Assert.Equal(others.Count > 0, found is not null);
                 if (found is null)
                 {
                     taken.Add(subject, $"s{step}");
                     subjects.Add([subject], $"s{step}");
-                    Assert.Null(subjects.FindOther([subject], $"s{step}"));
+                    Assert.Null(subjects.FindOthers([subject], $"s{step}").FirstOrDefault());
                 }
                 else
                 {
@@ -43,10 +43,10 @@ public sealed class StreamSubjectsTests
     {
         var subjects = new StreamSubjects();
         subjects.Add(["orders.*"], "ORDERS");
-        Assert.Null(subjects.FindOther([">"], "EAST/ORDERS"));
+        Assert.Null(subjects.FindOthers([">"], "EAST/ORDERS").FirstOrDefault());
         subjects.Add(["orders.*"], "EAST/ORDERS");
         subjects.Remove(["orders.*"], "ORDERS");
-        Assert.Equal((null, "EAST/ORDERS"), (subjects.FindOther([">"], "OTHER"), subjects.FindOther([">"], "EAST/OTHER")));
+        Assert.Equal((null, "EAST/ORDERS"), (subjects.FindOthers([">"], "OTHER").FirstOrDefault(), subjects.FindOthers([">"], "EAST/OTHER").FirstOrDefault()));
     }
 
     private static string NewSubject(Random random)

@@ -51,7 +51,8 @@ public sealed class SourceFeedTests
             await origin.Channel.Replica.QueryAsync(static () => true);
             var incarnation = new StreamIncarnation(group, Created: 1);
             await RunFeedAsync(fixture, async request =>
-                request.Report!.Origin != incarnation ? await StreamExcerpts.IntroduceAsync(origin.Channel, incarnation, request.Report, request.After)
+                request.Report is { } report && report.Origin != incarnation
+                    ? await StreamExcerpts.IntroduceAsync(origin.Channel, incarnation, report, request.After, wait: default)
                 : request.After < origin.Channel.LastSequence ? StreamExcerpts.Read(origin.Channel, request.After, []) with { Origin = incarnation }
                 : throw new InvalidDataException("There is nothing more."));
             Assert.Equal(group, await fixture.Channel.QueryAsync(static machine => machine.LastSequence));
