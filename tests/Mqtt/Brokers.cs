@@ -33,9 +33,12 @@ public class MqttServer : RunningServer
     /// <summary>More settings in <c>mqtt</c>.</summary>
     public string MoreMqtt { get; init; } = "";
 
+    /// <summary>The encryption in <c>websocket</c>.</summary>
+    public string WebSocketTls { get; init; } = "no_tls: true";
+
     protected override string Configuration => $$"""
         jetstream {}
-        websocket { listen: "127.0.0.1:{{WebSocketPort}}", no_tls: true }
+        websocket { listen: "127.0.0.1:{{WebSocketPort}}", {{WebSocketTls}} }
         mqtt {
           listen: "127.0.0.1:{{Port}}"
           {{MoreMqtt}}

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Net.WebSockets;
+using System.Text;
 using System.Threading.Channels;
 using Bayou.TestKit;
 using MQTTnet;
@@ -58,9 +59,12 @@ public sealed class ClientTests(SharedServer server)
     {
         using var certificates = new TestCertificates();
         var tls = $"tls {{ cert_file: \"{certificates.CertificateFile("server")}\", key_file: \"{certificates.KeyFile("server")}\" }}";
-        await using var secure = new MqttServer { More = tls, MoreMqtt = tls };
-        using var modem = new TcpClient();
+        await using var secure = new MqttServer { More = tls, MoreMqtt = tls, WebSocketTls = tls };
+        using TcpClient modem = new(), beforeTls = new(), beforeHttp = new();
         await modem.ConnectAsync(IPAddress.Loopback, await secure.GetPortAsync());
+        await beforeTls.ConnectAsync(IPAddress.Loopback, secure.WebSocketPort);
+        await beforeHttp.ConnectAsync(IPAddress.Loopback, secure.WebSocketPort);
+        await using var encrypted = await EncryptAsync(beforeHttp);
         for (var count = 0; count < 2; count++)
         {
             // The server closes this one when its time is up.
@@ -70,12 +74,27 @@ public sealed class ClientTests(SharedServer server)
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
-        await using var stream = new SslStream(modem.GetStream(), leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
-        await stream.AuthenticateAsClientAsync("localhost");
+        await using var stream = await EncryptAsync(modem);
         await stream.WriteAsync(new Hello().Encode());
         var answer = new byte[4];
         await stream.ReadExactlyAsync(answer);
         Assert.Equal([0x20, 2, 0, 0], answer);
+        await using var late = await EncryptAsync(beforeTls);
+        foreach (var webSocket in (SslStream[])[late, encrypted])
+        {
+            await webSocket.WriteAsync(Encoding.ASCII.GetBytes(
+                "GET /mqtt HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+                + $"Sec-WebSocket-Key: {Convert.ToBase64String(new byte[16])}\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n"));
+            using var reader = new StreamReader(webSocket);
+            Assert.StartsWith("HTTP/1.1 101", await reader.ReadLineAsync(), StringComparison.Ordinal);
+        }
+
+        static async Task<SslStream> EncryptAsync(TcpClient client)
+        {
+            var secured = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
+            await secured.AuthenticateAsClientAsync("localhost");
+            return secured;
+        }
     }
 
     [Fact, Trait("Stage", "long")]

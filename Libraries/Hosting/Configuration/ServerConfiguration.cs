@@ -109,6 +109,7 @@ internal static class ServerConfiguration
         CheckOddities(options, files, arguments.IsOn(FlagTable.Test) ? report.AddError : report.AddWarning, report);
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);
+        options = WithTimeForModems(options, report);
         options = WithoutUnusedDirectory(options, report);
         validator.ValidatePorts(options);
         RefuseUnprotected(options, report);
@@ -179,6 +180,22 @@ internal static class ServerConfiguration
 
         report.AddWarning(report.LocationOf("mqtt"), "mqtt has no effect without jetstream, in whose streams sessions and messages are kept");
         return options with { Gateway = options.Gateway with { Mqtt = new() } };
+    }
+
+    /// <summary>Gives the WebSocket port the times of MQTT's own, unless they are set. A client says only after both handshakes that it speaks MQTT.</summary>
+    private static ServerOptions WithTimeForModems(ServerOptions options, ConfigReport report)
+    {
+        if (options.Gateway is not { Mqtt.Port: not null, WebSocket: { Port: not null } webSocket })
+        {
+            return options;
+        }
+
+        var tls = webSocket.Tls is { } own ? own with { Timeout = Choose("websocket.tls.timeout", own.Timeout) } : null;
+        webSocket = webSocket with { Tls = tls, HandshakeTimeout = Choose("websocket.handshake_timeout", webSocket.HandshakeTimeout) };
+        return options with { Gateway = options.Gateway with { WebSocket = webSocket } };
+
+        TimeSpan Choose(string key, TimeSpan value) =>
+            report.LocationOf(key) == Language.SourceLocation.None ? TimeSpan.FromSeconds(TlsSchema.MqttTimeoutSeconds) : value;
     }
 
     /// <summary>Whether the server has the default directory only because nothing else was said, and no part that is sure to store something.</summary>

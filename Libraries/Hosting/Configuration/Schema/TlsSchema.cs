@@ -16,7 +16,7 @@ internal static class TlsSchema
     private const string KnownUrls = "verify_cert_and_check_known_urls";
 
     /// <summary>The time for the handshake of an MQTT client, which is that for its CONNECT. A cellular modem takes several seconds.</summary>
-    private const int MqttTimeoutSeconds = 30;
+    public const int MqttTimeoutSeconds = 30;
 
     /// <summary>Changes the TLS options of one kind of connection, starting from the defaults if there are none yet.</summary>
     private delegate ServerOptions Change(ServerOptions options, Func<TlsOptions, TlsOptions> change);
@@ -94,7 +94,7 @@ internal static class TlsSchema
 
     /// <summary>The block for clients that speak WebSocket.</summary>
     public static readonly ConfigOption<ServerOptions> WebSockets = MakeBlock(WebSocketKeys, ChangeWebSockets)
-        .Means("TLS for WebSocket clients.");
+        .Means("TLS for WebSocket clients. With `mqtt`, the default of its `timeout` is 30.");
 
     /// <summary>The block for clients that speak MQTT.</summary>
     public static readonly ConfigOption<ServerOptions> Mqtt = MakeBlock(MqttKeys, ChangeMqtt).Means("TLS for MQTT clients.");

@@ -39,7 +39,7 @@ internal static class WebSocketSchema
             .Or("allowed_origin", "allow_origins", "allow_origin", "origins", "origin")
             .Means("Accept only pages from these origins, such as `https://www.example.com`."),
         Set<TimeSpan>("handshake_timeout", Option.Duration, SetTimeout)
-            .Means("Time for the HTTP request that opens a connection.", "2s"),
+            .Means("Time for the HTTP request that opens a connection. With `mqtt`, the default is `30s`.", "2s"),
         Set<string>("user_cookie", Option.String, (w, value) => w with { UserCookie = NullIfEmpty(value) })
             .Means("Cookie with the user name, for clients that send none."),
         Set<string>("pass_cookie", Option.String, (w, value) => w with { PasswordCookie = NullIfEmpty(value) })
