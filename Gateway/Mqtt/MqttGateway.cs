@@ -67,7 +67,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
             return null;
         }
 
-        var headers = HeaderBlock.Rewrite(message.Headers, $"Nmqtt-Pub:{qos}\r\n", "Nmqtt-Qos:", "Nmqtt-Pub:", "Nats-Stream:");
+        var headers = HeaderBlock.Rewrite(message.Headers, $"{MqttQosHeader.Start}{qos}\r\n", "Nmqtt-Qos:", MqttQosHeader.Start, "Nats-Stream:");
         return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
     }
 

@@ -99,6 +99,7 @@ public sealed class SharedServer : MqttServer
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
               LATE { jetstream: enabled, users: [ { user: late, password: l } ] }
+              MOVES { jetstream: enabled, users: [ { user: moves, password: m } ] }
               BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }
               TIGHT { jetstream { max_file: 200KB }, users: [ { user: tight, password: t } ] }
               BARE { users: [ { user: bare, password: b } ] }

@@ -41,6 +41,27 @@ public sealed class GoodbyeTests(SharedServer server)
         Assert.Equal("no will", await watcher.TakeAsync());
     }
 
+    /// <summary>The watcher takes one message at a time, so that the will is still in the log when the device is back.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_message_of_qos_0_on_the_topic_of_a_will_does_not_overtake_it(bool retains)
+    {
+        using var watcher = await ConnectAsync(await server.GetPortAsync(), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        await watcher.SubscribeAsync($"{_name}/+", 1);
+        var hello = new Hello { WillTopic = $"{_name}/state", WillQos = 1, IsWillRetained = retains };
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.PublishAsync($"{_name}/reading", "open");
+        var open = await watcher.ReceiveAsync();
+        using var second = await ConnectAsync(server.Port, hello);
+        await second.PublishAsync(hello.WillTopic, "online", qos: 0, retains);
+        await second.PublishAsync(_name, "behind it");
+
+        await watcher.AckAsync(PubAck, open.Id);
+        Assert.Equal("gone", await watcher.TakeAsync());
+        Assert.True(await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, Properties: [] });
+        await watcher.SubscribeAsync(hello.WillTopic, 1);
+        Assert.True(!retains || await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, IsRetained: true });
+    }
+
     /// <summary>The next connection sets the fence only if the will may still be on its way.</summary>
     [Theory, InlineData(0), InlineData(1)]
     public async Task A_retained_will_names_the_fence_that_would_stop_it(byte delay)

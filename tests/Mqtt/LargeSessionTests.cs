@@ -53,6 +53,44 @@ public sealed class LargeSessionTests
         }
     }
 
+    /// <summary>Memory stands for work here, since it does not depend on the machine. The cheapest of some rounds is one without a sweep.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_subscribe_costs_the_same_among_many_filters_while_messages_arrive()
+    {
+        const string Allocated = "dotnet_gc_heap_total_allocated";
+        await using var server = new MqttServer();
+        using var client = await ConnectAsync(await server.GetPortAsync(), Hello.Lasting(5));
+        using var publisher = await ConnectAsync(server.Port);
+        var count = 0;
+        var (few, many) = (await MeasureAsync(1500), await MeasureAsync(20_000));
+        Assert.True(many < 1.5 * few, $"{many} bytes among many filters, and {few} among few");
+
+        async Task<double> MeasureAsync(int filterCount)
+        {
+            while (count < filterCount)
+            {
+                await client.SubscribeAsync([.. Enumerable.Range(0, 500).Select(_ => ($"entity/{count++}", 1 | NoRetained))]);
+            }
+
+            var least = double.MaxValue;
+            for (var round = 0; round < 5; round++)
+            {
+                var before = await server.ReadMetricAsync(Allocated);
+                for (var number = 0; number < 20; number++)
+                {
+                    await publisher.SendAsync(publisher.EncodePublish("entity/0", "", qos: 1, id: 1));
+                    await client.SendAsync(Packet(0x82, [.. Two(1), 0, .. Text($"entity/{count++}"), 1]));
+                    await Task.WhenAll(publisher.ExpectAckAsync(PubAck, 1), client.ReadAsync());
+                    await client.ReadAsync();
+                }
+
+                least = Math.Min(least, await server.ReadMetricAsync(Allocated) - before);
+            }
+
+            return least;
+        }
+    }
+
     [Fact]
     public async Task A_pattern_that_two_filters_have_stays_until_both_have_ended()
     {

@@ -60,6 +60,10 @@ public sealed class OwnStreamTests(SharedServer server)
         await LimitAsync(retained, maxBytes: 1);
         await BreakAsync("plug");
 
+        // Release 0.4.0 would publish a will under the usual name once more.
+        var record = await (await FindAsync(nats, "$MQTT_sessions")).GetAsync(new() { LastBySubj = SessionSubjectOf("plug") });
+        Assert.DoesNotMatch("\"will\":.*\"owed\":", Encoding.UTF8.GetString(record.Message.Data.Span));
+
         await LimitAsync(retained, maxBytes: -1);
         await LimitAsync(log, maxBytes: -1);
         var will = await watcher.ReceiveAsync();
@@ -117,6 +121,61 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("new", await device.TakeAsync());
     }
 
+    /// <summary>The later value is stored at once, or is held back too and finds room before or after the earlier one.</summary>
+    [Theory, InlineData(3), InlineData(1500), InlineData(3000)]
+    public async Task A_retained_message_that_is_held_back_does_not_replace_that_of_another_client(int laterLength)
+    {
+        var (topic, earlier, later) = (UniqueName.Next("topic"), new string('e', 2000), new string('l', laterLength));
+        var hello = new Hello { Login = ("late", "l") };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var second = await ConnectAsync(server.Port, hello with { Id = topic });
+        await first.PublishAsync($"{topic}/filler", earlier + earlier, retain: true);
+        await using var nats = await server.ConnectNatsAsync("late:l@");
+        var retained = await FindAsync(nats, "$MQTT_rmsgs");
+        var used = retained.Info.State.Bytes;
+        await LimitAsync(retained, used + 1000);
+        await first.SubscribeAsync(topic);
+        await first.SendAsync(first.EncodePublish(topic, earlier, qos: 1, id: 1, flags: 1));
+        Assert.Equal(earlier, await first.TakeAsync());
+        await second.SendAsync(second.EncodePublish(topic, later, qos: 1, id: 1, flags: 1));
+        Assert.Equal(later, await first.TakeAsync());
+
+        var (smaller, larger) = later.Length < earlier.Length ? (second, first) : (first, second);
+        await LimitAsync(retained, used + Math.Min(later.Length, earlier.Length) + 450);
+        await smaller.ExpectAckAsync(PubAck, 1);
+        await LimitAsync(retained, maxBytes: -1);
+        await larger.ExpectAckAsync(PubAck, 1);
+        await second.SubscribeAsync(topic);
+        Assert.Equal(later, await second.TakeAsync());
+    }
+
+    /// <summary>The full log stands for any reason why a move has begun and is not known to be done.</summary>
+    [Fact]
+    public async Task A_shared_message_of_qos_2_goes_to_the_member_that_began_to_move_it_and_with_qos_1_while_the_log_is_full()
+    {
+        const string Filter = "$share/workers/jobs";
+        var hello = Hello.Lasting(5) with { Login = ("moves", "m") };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync(Filter, 2, properties: [0x0B, 7]);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        await publisher.PublishAsync("jobs", "begun", qos: 2);
+        await using var nats = await server.ConnectNatsAsync("moves:m@");
+        var log = await FindAsync(nats, "$MQTT_log");
+        await LimitAsync(log, log.Info.State.Bytes + 1);
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal(1, (await second.ReceiveAsync()).Qos);
+        await second.DisconnectAsync();
+
+        await LimitAsync(log, maxBytes: -1);
+        await publisher.PublishAsync("jobs", "next", qos: 2);
+        using var clean = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        await clean.SubscribeAsync(Filter, 2);
+        Assert.Equal("next", await clean.TakeAsync());
+        using var third = await ConnectAsync(server.Port, hello);
+        Assert.True(await third.ReceiveAsync() is { Payload: "begun", Qos: 2, Properties: [0x0B, 7] });
+    }
+
     [Fact]
     public async Task An_unreadable_session_harms_no_other_and_its_client_begins_a_new_one()
     {
@@ -129,8 +188,7 @@ public sealed class OwnStreamTests(SharedServer server)
         string[] records = ["a dead letter", "null", """{"client_id":"a","subscriptions":[null]}"""];
         foreach (var record in records)
         {
-            var key = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(record)).AsSpan(0, 16));
-            (await nats.CreateJetStreamContext().PublishAsync($"session.{key}", record)).EnsureSuccess();
+            (await nats.CreateJetStreamContext().PublishAsync(SessionSubjectOf(record), record)).EnsureSuccess();
         }
 
         // Only a sweep that gets past the records empties the log.
@@ -145,6 +203,9 @@ public sealed class OwnStreamTests(SharedServer server)
             Assert.False(back.HasSession);
         }
     }
+
+    private static string SessionSubjectOf(string clientId) =>
+        "session." + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
 
     private static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
         await stream.UpdateAsync(stream.Info.Config with { MaxBytes = maxBytes, Discard = StreamConfigDiscard.New });

@@ -308,7 +308,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         foreach (var message in stored)
         {
             // Sessions take a republished message as it comes.
-            if (HeaderBlock.Find(message.Headers, "Nmqtt-Pub"u8) is [(byte)'1' or (byte)'2'] && HeaderBlock.Find(message.Headers, "Nats-Stream"u8).IsEmpty)
+            if (HeaderBlock.Find(message.Headers, MqttQosHeader.Name) is [(byte)'1' or (byte)'2']
+                && HeaderBlock.Find(message.Headers, "Nats-Stream"u8).IsEmpty)
             {
                 byte[] subject = [.. SubjectRules.MqttCopyPrefix, .. message.EncodeSubject()];
                 var headers = ForwardedId.AddToCopy(outbox.Created, message);

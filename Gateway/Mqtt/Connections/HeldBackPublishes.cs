@@ -1,5 +1,7 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Records;
 using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Connections;
@@ -12,6 +14,9 @@ internal interface IHeldPublisher
 
     /// <summary>Whether it is the retained copy of a message, and a later one of its topic is retained already. It then counts as stored.</summary>
     bool IsOutdated(RefusedPublish refused);
+
+    /// <summary>The message for the next try; null if it is a retained one whose topic has got a later value meanwhile. It then counts as stored.</summary>
+    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since);
 
     /// <summary>Judges a refusal that no further try will mend, and returns the reason for the message's acknowledgement.</summary>
     /// <exception cref="MqttException">The connection must end.</exception>
@@ -70,7 +75,8 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Takes the acknowledgements of a round, and its messages that wait for room; false if too much waits already.</summary>
     /// <param name="acks">The acknowledgements.</param>
     /// <param name="waiting">The messages. A ticket is the index of an acknowledgement, or negative for a message without one.</param>
-    public bool TryAdd(List<AckPacket> acks, List<RefusedPublish> waiting)
+    /// <param name="since">When the retained ones among them were refused; null if there are none.</param>
+    public bool TryAdd(List<AckPacket> acks, List<RefusedPublish> waiting, HeldSince? since)
     {
         lock (_gate)
         {
@@ -83,7 +89,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             answers.ForEach(_answers.Enqueue);
             foreach (var refused in waiting)
             {
-                var copy = new Copy(refused, refused.Ticket >= 0 ? answers[refused.Ticket] : null);
+                var copy = new Copy(refused, refused.Ticket >= 0 ? answers[refused.Ticket] : null, since);
                 copy.Answer?.OpenCount += 1;
                 _copies.Add(copy);
                 _bytes += copy.Cost;
@@ -163,13 +169,19 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private async Task<bool> TryStoreAsync(List<Copy> burst)
     {
         var notes = _sender.Refusals!;
+        var messages = await Task.WhenAll(burst.Select(copy => client.RenewAsync(copy.Refused, copy.Since).AsTask()));
         foreach (var (ticket, copy) in burst.Index())
         {
-            notes.Ticket = ticket;
-            _sender.OnPublishIssued(copy.Cost);
-            if (!copy.Refused.Channel!.TryAdd(_sender, copy.Refused.Message!.Message, ackInbox: []))
+            if (messages[ticket] is not { Message: var message })
             {
-                _sender.OnPublishRefused(copy.Cost);
+                continue;
+            }
+
+            notes.Ticket = ticket;
+            _sender.OnPublishIssued(message.Cost);
+            if (!copy.Refused.Channel!.TryAdd(_sender, message, ackInbox: []))
+            {
+                _sender.OnPublishRefused(message.Cost);
             }
 
             copy.Refused.Channel.SendSoon();
@@ -214,11 +226,13 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private void NameChannels() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused.Channel!).Distinct()]);
 
     /// <summary>A message as one stream is to store it.</summary>
-    private sealed class Copy(RefusedPublish refused, Answer? answer)
+    private sealed class Copy(RefusedPublish refused, Answer? answer, HeldSince? since)
     {
         public RefusedPublish Refused => refused;
 
-        /// <summary>Null for a retained message of QoS 0.</summary>
+        public HeldSince? Since => since;
+
+        /// <summary>Null for a message of QoS 0.</summary>
         public Answer? Answer => answer;
 
         public int Cost { get; } = refused.Message!.Message.Cost;

@@ -68,6 +68,7 @@ internal sealed partial class MqttConnection
         }
 
         var fresh = new SessionRecord { ClientId = clientId, Expiry = LimitExpiry(connect.SessionExpiry), Will = ReadWill(connect.Will) };
+        _loggedWillSubject = fresh.Will is { } will && connect.Will!.Qos > 0 ? Encoding.UTF8.GetBytes(will.Subject) : [];
         var properties = DescribeServer(connect, fresh);
         if (PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, properties: properties).Length > connect.MaximumPacketSize)
         {

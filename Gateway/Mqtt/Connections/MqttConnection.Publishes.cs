@@ -4,6 +4,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
@@ -30,6 +31,12 @@ internal sealed partial class MqttConnection
     private readonly ArrayBufferWriter<byte> _subject = new();
     private ArrayBufferWriter<byte>? _headers;
     private byte[]?[]? _aliases;
+
+    /// <summary>
+    /// The subject of the client's will, if that has QoS 1 or 2; otherwise empty. The client's messages of QoS 0 on it go through the log too, or "online"
+    /// would overtake the "offline" of its last connection.
+    /// </summary>
+    private byte[] _loggedWillSubject = [];
 
     /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
     private bool _needsSave;
@@ -60,6 +67,8 @@ internal sealed partial class MqttConnection
     private static bool IsBirth(ReadOnlySpan<byte> subject) =>
         subject.StartsWith("spBv1//0."u8) && (TopicFilter.Matches("*.*.NBIRTH.*"u8, subject) || TopicFilter.Matches("*.*.DBIRTH.*.*"u8, subject));
 
+    private static bool IsOrdered(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, MqttHeaders.Ordered).IsEmpty;
+
     private ProtocolError OnPublish(int flags, ReadOnlySpan<byte> body)
     {
         var packet = new PublishPacket(flags, body, _isVersion5);
@@ -73,6 +82,13 @@ internal sealed partial class MqttConnection
         }
 
         var subject = FindSubject(packet.Topic, properties.Alias);
+        var isOrdered = packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject);
+        if (isOrdered)
+        {
+            WriteHeaders(_headers ??= new(), qos: 1, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
+            headers = HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, "1"u8));
+        }
+
         if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
         {
             RefuseMisfit(misfit, packet.Qos, packet.Id);
@@ -80,7 +96,7 @@ internal sealed partial class MqttConnection
         }
 
         client.Reader.CountMessage(packet.Payload.Length);
-        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || IsBirth(subject)))
+        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || isOrdered || IsBirth(subject)))
         {
             _refusalCount = Sender.RefusalCount;
         }
@@ -116,7 +132,7 @@ internal sealed partial class MqttConnection
             Payload = packet.Payload,
         };
         var retainsFirst = packet.IsRetained && !isMapped;
-        if (retainsFirst || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && IsBirth(subject)))
+        if (retainsFirst || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && IsBirth(subject)))
         {
             Hold(message, packet, place, _session!.IsPersistent ? id : null, retainsFirst, isMapped);
             return ProtocolError.None;
@@ -222,7 +238,7 @@ internal sealed partial class MqttConnection
         };
         _held.Add(held);
         _needsSave |= id is not null;
-        _refusals.Ticket = packet.Qos > 0 ? place : RetainedTicket;
+        _refusals.Ticket = packet.Qos > 0 ? place : UnansweredTicket;
         if (retainsFirst)
         {
             _account!.Stores.Retained.Add(Retainer, message.Subject, message, _fence);
@@ -240,7 +256,7 @@ internal sealed partial class MqttConnection
 
     private PublishOutcome Publish(in PublishedMessage message, byte qos, int place, bool retains, ReadOnlySpan<byte> id)
     {
-        (_isRefused, _refusals.Ticket) = (false, qos > 0 ? place : RefusalNotes.NoTicket);
+        (_isRefused, _refusals.Ticket) = (false, qos > 0 ? place : IsOrdered(message.Headers) ? UnansweredTicket : RefusalNotes.NoTicket);
         var outcome = _account!.Stores.Publish(Connection.Dispatcher, message, retains, id, _fence);
         _refusals.Ticket = RefusalNotes.NoTicket;
         if (_isRefused)
@@ -275,16 +291,19 @@ internal sealed partial class MqttConnection
         try
         {
             List<RefusedPublish>? waiting = null;
+            HeldSince? since = null;
             if (_held.Count > 0 || _needsSave)
             {
                 await Task.WhenAll(WhenRetainedAsync(), WhenStoredAsync(), _needsSave ? _session!.SaveAsync() : Task.CompletedTask);
                 TakeRefusals(ref waiting);
+                since = await MarkRetainedAsync(waiting);
                 PublishHeld();
             }
 
             await WhenStoredAsync();
             TakeRefusals(ref waiting);
-            while (!TryAnswer(waiting))
+            since ??= await MarkRetainedAsync(waiting);
+            while (!TryAnswer(waiting, since))
             {
                 await WaitForRoomAsync();
             }
@@ -321,6 +340,12 @@ internal sealed partial class MqttConnection
         _account!.Stores.SendTouched(Sender);
         if (_acks.Count == 0)
         {
+            if (_held.Exists(static held => IsOrdered(held.Headers)))
+            {
+                // Sessions get it from the log alone, so a refusal must be seen.
+                await Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return;
         }
 

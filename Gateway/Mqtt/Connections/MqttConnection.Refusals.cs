@@ -1,7 +1,9 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Connections;
 
@@ -11,8 +13,8 @@ namespace Bayou.Gateway.Mqtt.Connections;
 /// </summary>
 internal sealed partial class MqttConnection : IHeldPublisher
 {
-    /// <summary>The ticket of a retained message of QoS 0. Those of QoS 1 and 2 are the places of their acknowledgements in the round.</summary>
-    private const int RetainedTicket = -2;
+    /// <summary>The ticket of a message of QoS 0 that may wait for room. Those of QoS 1 and 2 are the places of their acknowledgements.</summary>
+    private const int UnansweredTicket = -2;
 
     /// <summary>How long a client without a keep alive is not read while too much is held back. Nothing shows meanwhile whether it is still there.</summary>
     private static readonly TimeSpan LongestUnread = TimeSpan.FromMinutes(10);
@@ -31,6 +33,9 @@ internal sealed partial class MqttConnection : IHeldPublisher
             && !_account!.Stores.Log.Stream.HasRefused(refused) && !_account.Stores.Retained.HasRefused(refused));
 
     public bool IsOutdated(RefusedPublish refused) => refused is { IsOvertaken: true, CanWait: true } && _account!.Stores.Retained.HasRefused(refused);
+
+    public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since) =>
+        since is { } mark && _account!.Stores.Retained.HasRefused(refused) ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark) : refused.Message;
 
     public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
     {
@@ -82,13 +87,17 @@ internal sealed partial class MqttConnection : IHeldPublisher
         }
     }
 
+    /// <summary>Notes the present moment if a retained message is among those that wait.</summary>
+    private async ValueTask<HeldSince?> MarkRetainedAsync(List<RefusedPublish>? waiting) =>
+        waiting?.Exists(_account!.Stores.Retained.HasRefused) == true ? await _account!.Stores.Retained.MarkAsync(Time.GetUtcNow()) : null;
+
     /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back; false if too much waits there.</summary>
-    private bool TryAnswer(List<RefusedPublish>? waiting)
+    private bool TryAnswer(List<RefusedPublish>? waiting, HeldSince? since)
     {
         if (waiting is not null || _heldBack is { IsBusy: true })
         {
             _heldBack ??= new HeldBackPublishes(this, _refusals, Time);
-            return _heldBack.TryAdd(_acks, waiting ?? []) || _acks.Count == 0;
+            return _heldBack.TryAdd(_acks, waiting ?? [], since) || _acks.Count == 0;
         }
 
         var isFlushOwed = false;

@@ -93,7 +93,7 @@ internal sealed partial class MqttConnection
     /// </summary>
     private bool IsPassedByOlder(SubscriptionRecord record, in PublishedMessage message)
     {
-        var (hasSeveral, hasOlder) = (_session!.Subscriptions.Length > 1, false);
+        var (hasSeveral, hasOlder) = (_session!.SubscriptionCount > 1, false);
         foreach (var other in hasSeveral ? _session.FindCandidates(message.Subject) : [])
         {
             if (other.Record.Filter == record.Filter)
@@ -224,7 +224,7 @@ internal sealed partial class MqttConnection
         }
 
         var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
-        var hasOlder = retainedEnd > 0 && (readsLog || Array.Exists(session.Subscriptions, static one => one.Record.ReadsLog));
+        var hasOlder = retainedEnd > 0 && (readsLog || _subscriptions.ReadsLog);
         var logEnd = hasOlder ? await _account!.Stores.Log.ReadEndAsync() : 0;
         _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));
         session.Resume(wantRetained, retainedEnd, logEnd);

@@ -25,9 +25,7 @@ internal sealed partial class AccountStores
         await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
         var refused = copies.Sender.Refusals!.TakeAll() ?? [];
         var waiting = refused.FindAll(static one => one.CanWait);
-
-        // An older server would take the owed copies for a will, and publish it again.
-        if (waiting.Count == 0 || refused.Exists(Retained.IsFenced) || !Formats.AllKnowFences())
+        if (waiting.Count == 0 || refused.Exists(Retained.IsFenced))
         {
             return null;
         }
@@ -54,7 +52,8 @@ internal sealed partial class AccountStores
 
         if (will.Owed is { ToRetain: true } owed)
         {
-            Retained.Add(copies.Sender, message.Subject, message, RetainedMessages.InPlaceOf(owed.Retained));
+            var headers = RetainedMessages.InPlaceOf(owed.Retained) + RetainedMessages.HeldFrom(DateTimeOffset.FromUnixTimeMilliseconds(owed.Since));
+            Retained.Add(copies.Sender, message.Subject, message, headers);
         }
 
         if (will.Owed is { ToLog: true })

@@ -148,7 +148,8 @@ internal sealed partial class AccountStores : IInternalSubscriber
         added.WriteHeader(MqttHeaders.Identifier, Encoding.ASCII.GetBytes($"{subscription.Identifier}"));
         added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttHeaders.IsRetained(message.Headers) ? "1"u8 : "0"u8);
         return HeaderBlock.Rewrite(
-            MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan, "Nmqtt-Pub:", "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:");
+            MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan,
+            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:");
     }
 
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>

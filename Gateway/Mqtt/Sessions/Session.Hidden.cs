@@ -17,8 +17,8 @@ internal sealed partial class Session
     /// <summary>Under the lock: puts a record's position back to the hidden subscriptions. The others note in <c>Since</c> how far they have come.</summary>
     private SessionRecord KeepHidden(SessionRecord record)
     {
-        var hidden = Subscriptions.Where(static one => one is { IsHidden: true, Record.ReadsLog: true }).Select(static one => one.Record)
-            .ToDictionary(static one => one.Filter, StringComparer.Ordinal);
+        var hidden = (_index.HiddenCount == 0 ? [] : Subscriptions).Where(static one => one is { IsHidden: true, Record.ReadsLog: true })
+            .Select(static one => one.Record).ToDictionary(static one => one.Filter, StringComparer.Ordinal);
         if (hidden.Count == 0)
         {
             return record;

@@ -111,25 +111,6 @@ internal sealed partial class Session : ILogReader
         _wake.Set();
     }
 
-    /// <summary>Takes the changed subscriptions. <paramref name="end"/> is a recent end of the log if one of them begins to read it.</summary>
-    public void Subscribe(SubscriptionTable table, ulong end)
-    {
-        var subscriptions = table.ToArray();
-        lock (_gate)
-        {
-            Advance();
-            _index.Change(subscriptions, table.TakeChanges());
-            foreach (var filter in _retainedReads.Keys.Where(filter => table.Find(filter) is null).ToList())
-            {
-                _retainedReads.Remove(filter);
-            }
-        }
-
-        MarksOrigin = table.HasNoLocal;
-        var (begun, ended) = table.TakePatternChanges();
-        _stores.Log.Change(this, begun, ended, end);
-    }
-
     /// <summary>Takes a PUBACK, PUBREC or PUBCOMP. One for an unknown delivery changes nothing.</summary>
     /// <exception cref="MqttException">The delivery expects another kind.</exception>
     public void Acknowledge(AckPacket ack)
@@ -485,7 +466,7 @@ internal sealed partial class Session : ILogReader
                 {
                     Enqueue(new Waiting(message, subject)
                     {
-                        Qos = Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)),
+                        Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
                         IsRetained = true,
                         Filter = record.Filter,
                         ShowsRetain = true,
@@ -519,42 +500,29 @@ internal sealed partial class Session : ILogReader
         return true;
     }
 
-    /// <summary>Under the lock: the subscriptions, each with its place in the retained messages if it has not been sent all of them.</summary>
-    private SubscriptionRecord[] RecordSubscriptions()
-    {
-        var places = _retainedReads.ToDictionary(static read => read.Key, static read => (ulong?)read.Value.After, StringComparer.Ordinal);
-        if (_queue.FirstOrDefault(static waiting => waiting.Filter is not null) is { } first)
-        {
-            // The queue is filled only when it is empty, so its retained messages are of one subscription.
-            places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
-        }
-
-        return Array.ConvertAll(Subscriptions, one =>
-        {
-            var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null;
-            return place == one.Record.RetainedAfter ? one.Record : one.Record with { RetainedAfter = place };
-        });
-    }
-
     /// <summary>
     /// Reads the next messages that the session has missed. It takes new messages directly again once a read has covered all that the log offered meanwhile.
     /// </summary>
     /// <param name="until">The last sequence to take during a pause; null outside of one.</param>
     private async Task<bool> CatchUpAsync(ulong? until)
     {
-        SessionSubscription[] subscriptions;
+        SessionSubscription[]? subscriptions;
         ulong missed, after;
+        int changeCount;
         lock (_gate)
         {
-            (subscriptions, missed) = (Subscriptions, _missed);
-            after = Math.Max(_read, subscriptions.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
+            // With very many filters, it is cheaper to read the few messages that a SUBSCRIBE has kept back together with those of other sessions.
+            var isNear = _readsLog && _index.Count > PageLength && _stores.Log.Position <= _read + PageLength;
+            (subscriptions, missed, changeCount) = (isNear ? null : Subscriptions, _missed, _changeCount);
+            after = Math.Max(_read, subscriptions?.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
         }
 
-        var patterns = PatternsOf(subscriptions);
-        var page = patterns.Length == 0 ? new ScanPage([], 0) : await _stores.Log.Stream.ReadNextAsync(patterns, after, PageLength);
+        var page = subscriptions is null ? await _stores.Log.Stream.ScanAsync([], after, PageLength)
+            : PatternsOf(subscriptions) is [_, ..] patterns ? await _stores.Log.Stream.ReadNextAsync(patterns, after, PageLength)
+            : new ScanPage([], 0);
         lock (_gate)
         {
-            if (subscriptions != Subscriptions || _isEnded)
+            if (changeCount != _changeCount || _isEnded)
             {
                 return true;
             }
@@ -615,7 +583,7 @@ internal sealed partial class Session : ILogReader
             var identifier = isInbox ? (int)(MqttHeaders.ReadNumber(headers, MqttHeaders.Identifier) ?? 0) : record.Identifier;
             var copy = found is null ? null : FindCopy(found, identifier);
             copy ??= found = new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
-            copy.Qos = Math.Max(copy.Qos, Math.Min(record.Qos, MqttHeaders.ReadQos(headers)));
+            copy.Qos = Math.Max(copy.Qos, Math.Min(record.Qos, MqttHeaders.ReadSentQos(headers)));
             copy.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
             if (identifier != 0 && copy.Identifiers is [])
             {

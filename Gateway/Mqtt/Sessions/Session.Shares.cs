@@ -11,8 +11,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
 /// Sends the messages that shared subscriptions deal to the session. One of QoS 1 stays the shared subscription's until the client acknowledges it, and is
-/// not saved with the session. One of QoS 2 must not go to a second client, so it moves into the inbox of a lasting session just before it is sent. Any
-/// other session would take its inbox with it, so the shared subscription notes such a message instead, and gets it back if it was not sent.
+/// not saved with the session. One of QoS 2 must not go to a second client, so the shared subscription first notes who has it. It then moves into the inbox
+/// of a lasting session. Any other session would take its inbox with it, so it sends the message directly, and gives it back if it has not.
 /// </summary>
 internal sealed partial class Session
 {
@@ -111,45 +111,51 @@ internal sealed partial class Session
     private async Task<bool> ReadShareAsync(ShareMember member)
     {
         var messages = await member.ReadAsync(Math.Max(1, _window - Volatile.Read(ref _openCount)));
-        var (subscription, wanted) = (member.Subscription, new List<Waiting>());
+        var (subscription, wanted, begun) = (member.Subscription, new List<Waiting>(), new List<(Waiting Waiting, InboxRecord Inbox)>());
         var record = subscription.Record;
         int[] identifiers = record.Identifier == 0 ? [] : [record.Identifier];
         foreach (var message in Volatile.Read(ref _isEnded) ? [] : messages)
         {
-            var (subject, qos) = (message.EncodeSubject(), Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)));
-            var permissions = _output.Connection.Permissions;
-            if (!subscription.Matches(subject) || !MayReceive(permissions, new PublishedMessage { Subject = subject, Headers = message.Headers }))
+            var (subject, permissions) = (message.EncodeSubject(), _output.Connection.Permissions);
+            var waiting = new Waiting(message, subject)
+            {
+                Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
+                ShowsRetain = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers),
+                Identifiers = identifiers,
+                Member = member,
+            };
+            if (member.Share.FindInbox(message.Sequence) is { } other)
+            {
+                begun.Add((waiting, other));
+            }
+            else if (!subscription.Matches(subject) || !MayReceive(permissions, new PublishedMessage { Subject = subject, Headers = message.Headers }))
             {
                 CountPassed();
                 member.Refuse(message.Sequence, isForNow: NoteDenial(subject, permissions, isAgain: false));
             }
             else
             {
-                var showsRetain = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers);
-                wanted.Add(new Waiting(message, subject) { Qos = qos, ShowsRetain = showsRetain, Identifiers = identifiers, Member = member });
+                wanted.Add(waiting);
             }
         }
 
-        if (!IsPersistent)
-        {
-            var moved = (await Task.WhenAll(wanted.Where(static waiting => waiting.Qos == 2).Select(CompleteIfMovedAsync))).ToHashSet();
-            wanted.RemoveAll(moved.Contains);
-        }
-
-        var moves = wanted.FindAll(static waiting => waiting.Qos == 2);
-        if (IsPersistent)
-        {
-            await Task.WhenAll(moves.Select(MoveToInboxAsync));
-        }
-        else if (moves.Count > 0 && !await member.TryBeginSendingAsync(moves.Select(static waiting => waiting.Message.Sequence)))
+        var (once, inbox) = (wanted.FindAll(static waiting => waiting.Qos == 2), IsPersistent ? new InboxRecord(Key, record) : null);
+        if (once.Count > 0 && !await member.TryBeginSendingAsync(once.ConvertAll(static waiting => waiting.Message.Sequence), inbox))
         {
             return true;
         }
 
+        if (inbox is not null)
+        {
+            wanted.RemoveAll(static waiting => waiting.Qos == 2);
+            begun.AddRange(once.Select(waiting => (waiting, inbox)));
+        }
+
+        var unmoved = await Task.WhenAll(begun.Select(move => MoveToInboxAsync(move.Waiting, move.Inbox)));
         lock (_gate)
         {
-            wanted.FindAll(waiting => waiting.Qos < 2 || !IsPersistent).ForEach(Enqueue);
-            if (moves.Count > 0 && IsPersistent)
+            wanted.Concat(unmoved.OfType<Waiting>()).OrderBy(static waiting => waiting.Message.Sequence).ToList().ForEach(Enqueue);
+            if (begun.Count > 0)
             {
                 // The inbox is read before more is moved into it, which no other member could get any more.
                 Advance();
@@ -160,44 +166,18 @@ internal sealed partial class Session
         return true;
     }
 
-    private static byte[] IdOfMove(Waiting waiting) => Encoding.ASCII.GetBytes(
-        string.Create(CultureInfo.InvariantCulture, $"{waiting.Member!.Share.Key}:{waiting.Message.Sequence}:{waiting.Message.Timestamp}"));
-
-    /// <summary>
-    /// Returns a message, and completes it, if a lasting member has moved it into its inbox but has ended before the shared subscription knew. The log tells:
-    /// it takes a write with the id of the move for a repetition, and refuses any other, which expects an empty log.
-    /// </summary>
-    private async Task<Waiting?> CompleteIfMovedAsync(Waiting waiting)
-    {
-        try
-        {
-            var expectsEmptyLog = "NATS/1.0\r\nNats-Expected-Last-Sequence: 0\r\n\r\n"u8.ToArray();
-            if (await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), expectsEmptyLog, [], IdOfMove(waiting)) is not null)
-            {
-                waiting.Member!.Complete(waiting.Message.Sequence);
-                return waiting;
-            }
-        }
-        catch (MqttException exception) when (exception.IsStoreFull)
-        {
-            // A full store does not tell, and QoS 1 may come twice.
-            waiting.Qos = 1;
-        }
-
-        return null;
-    }
-
-    /// <summary>The id is the same for every member, so the log stores no second copy if the message is dealt again after a crash.</summary>
-    private async Task MoveToInboxAsync(Waiting waiting)
+    /// <summary>The id is the same for every member, so the log stores one copy, however many tries are on their way.</summary>
+    /// <returns>The message, if this session is to send it instead.</returns>
+    private async Task<Waiting?> MoveToInboxAsync(Waiting waiting, InboxRecord inbox)
     {
         var (member, message) = (waiting.Member!, waiting.Message);
-        var headers = AccountStores.InboxHeaders(new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers }, member.Subscription.Record);
+        var headers = AccountStores.InboxHeaders(new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers }, inbox.Subscription);
         if (MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is { } life && AgeOf(message) is > 0 and var age)
         {
             if (age >= life)
             {
                 member.Complete(message.Sequence);
-                return;
+                return null;
             }
 
             headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nmqtt-Expiry: {life - age}\r\n"), "Nmqtt-Expiry:");
@@ -205,13 +185,15 @@ internal sealed partial class Session
 
         try
         {
-            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(Key), headers, message.Payload, IdOfMove(waiting));
+            var id = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{member.Share.Key}:{message.Sequence}:{message.Timestamp}"));
+            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(inbox.Session), headers, message.Payload, id);
             member.Complete(message.Sequence);
+            return null;
         }
         catch (MqttException exception) when (exception.IsStoreFull)
         {
             // QoS 1 needs no copy. Otherwise a log that is full of the messages of a shared subscription could never be emptied.
-            waiting.Qos = 1;
+            return waiting with { Qos = Math.Min(waiting.Qos, (byte)1) };
         }
     }
 }

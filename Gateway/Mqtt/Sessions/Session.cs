@@ -73,8 +73,10 @@ internal sealed partial class Session : IDisposable
     /// <summary>Whether the session outlives its connection.</summary>
     public bool IsPersistent { get; }
 
-    /// <summary>The subscriptions. They change on the client's read loop only.</summary>
+    /// <summary>The subscriptions. They change on the client's read loop only, and are listed again after each change.</summary>
     public SessionSubscription[] Subscriptions => _index.All;
+
+    public int SubscriptionCount => _index.Count;
 
     /// <summary>Whether the session's messages are marked with their origin, because a subscription does not want its own (No Local).</summary>
     public bool MarksOrigin { get; private set; }
@@ -210,7 +212,7 @@ internal sealed partial class Session : IDisposable
     {
         lock (_gate)
         {
-            (_record, _hasLeft) = (Snapshot().Leave(_stores.Sessions.Now), true);
+            (_record, _hasLeft) = (Snapshot(mayBeChanges: false).Leave(_stores.Sessions.Now), true);
         }
 
         await SaveAsync();
@@ -234,7 +236,7 @@ internal sealed partial class Session : IDisposable
         lock (_gate)
         {
             _isSaveDue = false;
-            record = !_hasLeft ? Snapshot() : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
+            record = !_hasLeft ? Snapshot(_writer.HasList) : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
         }
 
         var version = await _writer.TryWriteAsync(Version, record);
@@ -243,13 +245,15 @@ internal sealed partial class Session : IDisposable
     }
 
     /// <summary>Under the lock.</summary>
-    private SessionRecord Snapshot()
+    private SessionRecord Snapshot(bool mayBeChanges)
     {
         Advance();
         var next = _queue.FirstOrDefault(static waiting => waiting is { IsRetained: false, Again: null, IsCopy: false, Member: null });
+        var (subscriptions, list) = RecordSubscriptions(mayBeChanges);
         return KeepHidden(_record with
         {
-            Subscriptions = RecordSubscriptions(),
+            Subscriptions = subscriptions,
+            List = list,
             Position = next is null ? _read : next.Message.Sequence - 1,
             Sent = [.. _inFlight.Values.Where(static one => one.Member is null).OrderBy(static one => one.Order).Select(static one => one.Record)],
             LastId = _lastId,

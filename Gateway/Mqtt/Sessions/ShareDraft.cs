@@ -10,6 +10,7 @@ internal sealed class ShareDraft
 
     private readonly MemberList _members;
     private readonly SortedSet<ulong> _returned;
+    private readonly Dictionary<ulong, InboxRecord> _inboxes;
     private readonly Predicate<string> _isReachable;
     private ulong _kept;
     private long _passed;
@@ -20,7 +21,7 @@ internal sealed class ShareDraft
     {
         var share = stored?.Share ?? new();
         (_members, _returned, Position, _isReachable) = (new(share.Members), [.. share.Returned], stored?.Position ?? 0, isReachable);
-        (_kept, _passed) = (share.Kept, share.Passed);
+        (_kept, _passed, _inboxes) = (share.Kept, share.Passed, share.ListInboxes());
     }
 
     /// <summary>Every message up to this sequence has been dealt.</summary>
@@ -114,6 +115,15 @@ internal sealed class ShareDraft
         }
     }
 
+    /// <summary>Names the inbox for some of a member's messages, unless they have one.</summary>
+    public void BeginMoves(long id, IReadOnlyDictionary<ulong, InboxRecord> inboxes)
+    {
+        foreach (var sequence in inboxes.Count == 0 ? [] : _members.Find(id)?.Taken ?? [])
+        {
+            MustBeStored |= inboxes.TryGetValue(sequence, out var inbox) && _inboxes.TryAdd(sequence, inbox);
+        }
+    }
+
     /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
     public void Dismiss(long id, bool stays)
     {
@@ -177,6 +187,12 @@ internal sealed class ShareDraft
         {
             var open = share.ListOpen().ToHashSet();
             share = share with { Members = [.. _members.All.Select(member => member with { Refused = Array.FindAll(member.Refused, open.Contains) })] };
+        }
+
+        if (_inboxes.Count > 0)
+        {
+            var moves = share.ListOpen().Where(_inboxes.ContainsKey).GroupBy(sequence => _inboxes[sequence]);
+            share = share with { Moves = [.. moves.Select(static move => new MoveRecord(move.Key, [.. move]))] };
         }
 
         return new SessionRecord

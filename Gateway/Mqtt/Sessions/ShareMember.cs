@@ -25,6 +25,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     private readonly HashSet<ulong> _completed = [];
     private readonly HashSet<ulong> _refused = [];
     private readonly HashSet<ulong> _sending = [];
+    private readonly Dictionary<ulong, InboxRecord> _moving = [];
     private HashSet<ulong> _taken = [];
     private uint _denied = joining.Denied;
     private bool _waits;
@@ -120,11 +121,13 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     }
 
     /// <summary>Stores that messages are about to be sent with QoS 2; false if they are not this member's any more.</summary>
-    public async Task<bool> TryBeginSendingAsync(IEnumerable<ulong> sequences)
+    /// <param name="sequences">The messages.</param>
+    /// <param name="inbox">The inbox into which they move first; null if they are sent as they are.</param>
+    public async Task<bool> TryBeginSendingAsync(List<ulong> sequences, InboxRecord? inbox)
     {
         lock (_gate)
         {
-            _sending.UnionWith(sequences);
+            sequences.ForEach(inbox is null ? sequence => _sending.Add(sequence) : sequence => _moving[sequence] = inbox);
         }
 
         await share.SaveAsync();
@@ -161,6 +164,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
             draft.Describe(Id, _denied, _waits, _stays is null ? _sending : Nothing);
+            draft.BeginMoves(Id, _moving);
             if (_stays is { } stays)
             {
                 draft.Dismiss(Id, stays);
@@ -180,6 +184,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             _completed.IntersectWith(taken);
             _refused.IntersectWith(taken);
             _sending.IntersectWith(taken);
+            _moving.Keys.Except(taken).ToList().ForEach(sequence => _moving.Remove(sequence));
             (_taken, _hasUnread, HasJoined, _isOver) = (taken, _unread.Count > 0, true, stored?.Server is null);
             isExpelled = _isOver && _isSubscribed && _stays is null && !IsRefused;
         }

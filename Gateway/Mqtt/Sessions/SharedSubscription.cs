@@ -52,6 +52,8 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>The messages that were read last, which the members here mostly want next.</summary>
     private volatile StoredMessage[] _page = [];
 
+    private volatile Dictionary<ulong, InboxRecord> _inboxes = [];
+
     public SharedSubscription(string filter, SharedSubscriptions all, AccountStores stores, ILogger logger)
     {
         var parsed = TopicFilter.Parse(filter)!;
@@ -78,6 +80,9 @@ internal sealed partial class SharedSubscription : ILogReader
 
     /// <summary>The queue group through which the members get the messages that are not in the log.</summary>
     public static byte[] GroupOf(string filter) => ShareGroups.NameOf(KeyOf(filter), TopicFilter.Parse(filter)!.Group!);
+
+    /// <summary>The inbox into which a member has begun to move a message, as of the last record that was read or written; null for none.</summary>
+    public InboxRecord? FindInbox(ulong sequence) => _inboxes.GetValueOrDefault(sequence);
 
     /// <summary>Completes when all that the members here have done is stored.</summary>
     public Task SaveAsync() => _update.CallAsync();
@@ -332,6 +337,7 @@ internal sealed partial class SharedSubscription : ILogReader
     private void Keep(StoredSession stored)
     {
         _stored = stored with { Record = stored.Record?.In(_stores.Log.Id) };
+        _inboxes = _stored.Record?.Share?.ListInboxes() ?? [];
         _hasReturned = _stored.Record?.Share is { Returned.Length: > 0 };
         Volatile.Write(ref _dealt, Math.Max(_dealt, _stored.Record?.Position ?? 0));
     }

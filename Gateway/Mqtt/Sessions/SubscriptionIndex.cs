@@ -3,7 +3,7 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>The subscriptions by which a session delivers. A message costs the same however many of them do not match it. Any thread.</summary>
+/// <summary>The subscriptions by which a session delivers. A message or a change costs the same however many others there are. Any thread.</summary>
 internal sealed class SubscriptionIndex
 {
     /// <summary>So many subscriptions are tried one by one, since a tree would take memory for each of very many small devices.</summary>
@@ -13,39 +13,59 @@ internal sealed class SubscriptionIndex
     private static List<SessionSubscription>? _found;
 
     private readonly Lock _gate = new();
-    private volatile SessionSubscription[] _all = [];
+    private readonly Dictionary<string, SessionSubscription> _byFilter = new(StringComparer.Ordinal);
+
+    /// <summary>Null after a change, until it is asked for.</summary>
+    private volatile SessionSubscription[]? _all = [];
+
     private volatile PatternTree<SessionSubscription>? _tree;
 
-    /// <summary>The oldest comes first. Each change makes a new array.</summary>
-    public SessionSubscription[] All => _all;
+    /// <summary>The oldest comes first. The first call after a change makes a new array.</summary>
+    public SessionSubscription[] All => _all ?? ListAll();
 
-    /// <summary>Takes all subscriptions, and the changes that have led to them. One call at a time.</summary>
-    public void Change(SessionSubscription[] all, List<(SessionSubscription Subscription, bool IsAdded)> changes)
+    public int Count { get; private set; }
+
+    public int HiddenCount { get; private set; }
+
+    public SessionSubscription? Find(string filter)
     {
         lock (_gate)
         {
-            if (_tree is not null || all.Length > MaxWithoutTree)
+            return _byFilter.GetValueOrDefault(filter);
+        }
+    }
+
+    /// <summary>Takes the subscriptions that were added and removed, in that order. One call at a time.</summary>
+    public void Change(List<(SessionSubscription Subscription, bool IsAdded)> changes)
+    {
+        lock (_gate)
+        {
+            foreach (var (subscription, isAdded) in changes)
             {
-                var tree = _tree ?? new();
-                foreach (var (subscription, isAdded) in _tree is null ? all.Select(static one => (one, true)) : changes)
+                HiddenCount += !subscription.IsHidden ? 0 : isAdded ? 1 : -1;
+                if (isAdded)
                 {
-                    foreach (var pattern in subscription.Filter.Patterns)
-                    {
-                        if (isAdded)
-                        {
-                            tree.Add(pattern, subscription);
-                        }
-                        else
-                        {
-                            tree.Remove(pattern, subscription);
-                        }
-                    }
+                    _byFilter[subscription.Record.Filter] = subscription;
+                    Array.ForEach(subscription.Filter.Patterns, pattern => _tree?.Add(pattern, subscription));
+                }
+                else
+                {
+                    _byFilter.Remove(subscription.Record.Filter);
+                    Array.ForEach(subscription.Filter.Patterns, pattern => _tree?.Remove(pattern, subscription));
+                }
+            }
+
+            (_all, Count) = (null, _byFilter.Count);
+            if (_tree is null && Count > MaxWithoutTree)
+            {
+                var tree = new PatternTree<SessionSubscription>();
+                foreach (var subscription in _byFilter.Values)
+                {
+                    Array.ForEach(subscription.Filter.Patterns, pattern => tree.Add(pattern, subscription));
                 }
 
                 _tree = tree;
             }
-
-            _all = all;
         }
     }
 
@@ -54,7 +74,7 @@ internal sealed class SubscriptionIndex
     {
         if (_tree is not { } tree)
         {
-            return _all;
+            return All;
         }
 
         var found = _found ??= [];
@@ -66,5 +86,13 @@ internal sealed class SubscriptionIndex
 
         found.Sort(static (one, other) => one.Order.CompareTo(other.Order));
         return CollectionsMarshal.AsSpan(found);
+    }
+
+    private SessionSubscription[] ListAll()
+    {
+        lock (_gate)
+        {
+            return _all ??= [.. _byFilter.Values.OrderBy(static one => one.Order)];
+        }
     }
 }

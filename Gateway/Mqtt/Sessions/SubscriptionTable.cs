@@ -3,12 +3,12 @@ using System.Text;
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
-/// The subscriptions of a connection by their filters, oldest first. It keeps its sums and notes its changes, so that a SUBSCRIBE need not go through all the
-/// others. On the client's read loop.
+/// The subscriptions of a connection by their filters. It keeps its sums and notes its changes, so that a SUBSCRIBE need not go through all the others.
+/// On the client's read loop.
 /// </summary>
 internal sealed class SubscriptionTable
 {
-    private readonly OrderedDictionary<string, SessionSubscription> _all = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SessionSubscription> _all = new(StringComparer.Ordinal);
 
     /// <summary>For each pattern by which the session reads the log, the number of subscriptions that have it.</summary>
     private readonly Dictionary<string, int> _uses = new(StringComparer.Ordinal);
@@ -28,9 +28,9 @@ internal sealed class SubscriptionTable
 
     public bool HasNoLocal => _noLocalCount > 0;
 
-    public SessionSubscription? Find(string filter) => _all.GetValueOrDefault(filter);
+    public bool ReadsLog => _uses.Count > 0;
 
-    public SessionSubscription[] ToArray() => [.. _all.Values];
+    public SessionSubscription? Find(string filter) => _all.GetValueOrDefault(filter);
 
     /// <summary>Adds a subscription, or puts it in the place of the one with its filter.</summary>
     public void Set(SessionSubscription subscription)

@@ -12,26 +12,6 @@ internal sealed record FilterList
     /// <summary>The filters in that message that the session no longer has.</summary>
     public string[] Ended { get; init => field = value ?? []; } = [];
 
-    /// <summary>Finds the changes that <see cref="Apply"/> needs. They are few, since a session keeps the order of its filters and adds at the end.</summary>
-    public static (List<SubscriptionRecord> Changed, List<string> Ended) Compare(SubscriptionRecord[] listed, SubscriptionRecord[] current)
-    {
-        var (changed, ended, next) = (new List<SubscriptionRecord>(), new List<string>(), 0);
-        foreach (var former in listed)
-        {
-            if (next == current.Length || current[next].Filter != former.Filter)
-            {
-                ended.Add(former.Filter);
-            }
-            else if (current[next++] is var kept && kept != former)
-            {
-                changed.Add(kept);
-            }
-        }
-
-        changed.AddRange(current.AsSpan(next));
-        return (changed, ended);
-    }
-
     /// <summary>All subscriptions of the session, from those in the message and those in its record.</summary>
     public SubscriptionRecord[] Apply(SubscriptionRecord[] listed, SubscriptionRecord[] changed)
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
@@ -98,6 +99,13 @@ internal sealed class MqttStream : IPubAckWriter
                 IsStoreFull = RefusedPublish.LacksRoom(verdict),
             },
         };
+    }
+
+    /// <summary>A message that the stream has refused, in plain text.</summary>
+    public StoredMessage Open(HeldRecord held)
+    {
+        var message = held.Message;
+        return _stored.Open(new(0, 0, Encoding.UTF8.GetString(message.Subject), message.Headers.ToArray(), message.Payload.ToArray(), message.IsEncrypted));
     }
 
     /// <summary>Reads one message; null if none matches.</summary>

@@ -7,10 +7,16 @@ using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>The moment at which a retained message has begun to wait for room.</summary>
+/// <param name="End">The last sequence of the retained messages then.</param>
+/// <param name="Time">Orders it among others that wait, since a full stream gives out no sequences.</param>
+internal readonly record struct HeldSince(ulong End, DateTimeOffset Time);
 
 /// <summary>The retained message of each topic, under the subjects that nats-server has for them. An empty one stands for none. Any thread.</summary>
 internal sealed class RetainedMessages(MqttStream stream)
@@ -56,6 +62,43 @@ internal sealed class RetainedMessages(MqttStream stream)
     /// <summary>The headers with which a message is stored only in place of a certain one.</summary>
     public static string InPlaceOf(ulong sequence) => string.Create(CultureInfo.InvariantCulture, $"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n");
 
+    /// <summary>The header of a message that has waited for room, and so is older than its sequence.</summary>
+    public static string HeldFrom(DateTimeOffset time) => string.Create(CultureInfo.InvariantCulture, $"Nmqtt-Held: {time.UtcTicks}\r\n");
+
+    /// <summary>Notes the end of the stream for a message that begins to wait; null if the stream does not answer.</summary>
+    public async Task<HeldSince?> MarkAsync(DateTimeOffset now)
+    {
+        try
+        {
+            return new HeldSince(await ReadEndAsync(), now);
+        }
+        catch (Exception exception) when (exception.IsFailedCall())
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A message that has waited, as it is to be stored now; null if its topic has got a later value meanwhile.</summary>
+    public async Task<HeldRecord?> RenewAsync(HeldRecord held, HeldSince since)
+    {
+        var message = stream.Open(held);
+        try
+        {
+            if (await stream.ReadAsync(new MessageQuery(Subject: message.Subject)) is { } current && current.Sequence > since.End
+                && !(ReadHeldFrom(current) <= since.Time.UtcTicks))
+            {
+                return null;
+            }
+        }
+        catch (Exception exception) when (exception.IsFailedCall())
+        {
+            // The write shows whether the stream has failed, and the rules for refusals say what follows.
+        }
+
+        var headers = HeaderBlock.Rewrite(message.Headers, HeldFrom(since.Time), "Nmqtt-Held:");
+        return NewRecord.Of(held.Message.Subject, replyTo: [], messageId: [], headers, message.Payload).Hold();
+    }
+
     /// <inheritdoc cref="MqttStream.HasRefused"/>
     public bool HasRefused(RefusedPublish refused) => stream.HasRefused(refused);
 
@@ -92,6 +135,9 @@ internal sealed class RetainedMessages(MqttStream stream)
 
     /// <summary>Reads a message again; null if it has been replaced.</summary>
     public async Task<StoredMessage?> ReadAsync(ulong sequence) => await stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
+
+    private static long? ReadHeldFrom(StoredMessage message) =>
+        long.TryParse(HeaderBlock.Find(message.Headers, "Nmqtt-Held"u8), CultureInfo.InvariantCulture, out var ticks) ? ticks : null;
 
     private static string FenceSubjectOf(long epoch) => string.Create(CultureInfo.InvariantCulture, $"fence.{epoch:x}");
 

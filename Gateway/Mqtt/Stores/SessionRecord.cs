@@ -23,11 +23,19 @@ internal sealed record SessionRecord
     public long Left { get; init; }
 
     /// <summary>The will, until it is published or withdrawn.</summary>
+    [JsonIgnore]
     public WillRecord? Will { get; init; }
+
+    /// <summary>The stored form of a <see cref="Will"/> that has not been published.</summary>
+    [JsonPropertyName("will")]
+    public WillRecord? UnpublishedWill { get => Will is { Owed: null } ? Will : null; init => Will = value ?? Will; }
+
+    /// <summary>The stored form of one whose copies are owed. Release 0.4.0 passes it over, and would publish it again if it had the other name.</summary>
+    public WillRecord? OwedWill { get => Will is { Owed: not null } ? Will : null; init => Will = value ?? Will; }
 
     public SubscriptionRecord[] Subscriptions { get; init => field = value ?? []; } = [];
 
-    /// <summary>Set only in the stream. <see cref="SessionStore"/> hands out records with all their subscriptions.</summary>
+    /// <summary>Set only in the stream, and on the way there. <see cref="SessionStore"/> hands out records with all their subscriptions.</summary>
     public FilterList? List { get; init; }
 
     /// <summary>The creation time of the log to which all sequences belong.</summary>

@@ -18,8 +18,15 @@ internal sealed record ShareRecord
     /// <summary>The messages that have been dealt since then.</summary>
     public long Passed { get; init; }
 
+    /// <summary>The open messages whose move into an inbox has begun. Any member that is dealt one of them finishes that move.</summary>
+    public MoveRecord[] Moves { get; init => field = value ?? []; } = [];
+
     /// <summary>The sequences that no member has completed.</summary>
     public IEnumerable<ulong> ListOpen() => Members.SelectMany(static member => member.Taken).Concat(Returned);
+
+    /// <summary>The inbox of each sequence in <see cref="Moves"/>.</summary>
+    public Dictionary<ulong, InboxRecord> ListInboxes() =>
+        Moves.SelectMany(static move => move.Sequences, static (move, sequence) => (sequence, move.Inbox)).ToDictionary();
 
     /// <summary>Forgets the messages beyond a sequence.</summary>
     public ShareRecord UpTo(ulong last) => new()
@@ -27,10 +34,17 @@ internal sealed record ShareRecord
         Members = Array.ConvertAll(
             Members, member => member with { Taken = Cut(member.Taken, last), Refused = Cut(member.Refused, last), Sending = Cut(member.Sending, last) }),
         Returned = Cut(Returned, last),
+        Moves = Array.ConvertAll(Moves, move => move with { Sequences = Cut(move.Sequences, last) }),
     };
 
     private static ulong[] Cut(ulong[] sequences, ulong last) => Array.FindAll(sequences, sequence => sequence <= last);
 }
+
+/// <summary>Messages of QoS 2 that belong to one lasting session, and may not be in its inbox yet.</summary>
+internal sealed record MoveRecord(InboxRecord Inbox, ulong[] Sequences);
+
+/// <summary>The key of a session, and the subscription by which it gets messages into its inbox.</summary>
+internal sealed record InboxRecord(string Session, SubscriptionRecord Subscription);
 
 /// <summary>A session in a shared subscription.</summary>
 internal sealed record MemberRecord

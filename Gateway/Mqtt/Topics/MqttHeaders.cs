@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Mqtt.Topics;
@@ -9,17 +10,20 @@ namespace Bayou.Gateway.Mqtt.Topics;
 internal static class MqttHeaders
 {
     private static readonly byte[][] PlainBlocks =
-        [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\nNmqtt-Pub:{qos}\r\n\r\n"))];
+        [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\n{MqttQosHeader.Start}{qos}\r\n\r\n"))];
 
     public static ReadOnlySpan<byte> Prefix => "Nmqtt-"u8;
 
     /// <summary>
     /// The QoS with which a message was published. If both this and a subscription's QoS are above 0, the subscription gets the copy in the log instead.
     /// </summary>
-    public static ReadOnlySpan<byte> Pub => "Nmqtt-Pub"u8;
+    public static ReadOnlySpan<byte> Pub => MqttQosHeader.Name;
 
     /// <summary>The QoS that a NATS client asks for. The server that stores the message turns it into <see cref="Pub"/>.</summary>
     public static ReadOnlySpan<byte> Qos => "Nmqtt-Qos"u8;
+
+    /// <summary>Marks a message that was published with QoS 0 and is sent so. It passes for one of QoS 1 only to keep its place in the log.</summary>
+    public static ReadOnlySpan<byte> Ordered => "Nmqtt-Ordered"u8;
 
     public static ReadOnlySpan<byte> Retain => "Nmqtt-Retain"u8;
 
@@ -66,6 +70,9 @@ internal static class MqttHeaders
 
     /// <summary>The QoS with which a message was published.</summary>
     public static byte ReadQos(ReadOnlySpan<byte> headers) => headers.IsEmpty ? default : IsPlain(headers) ? (byte)(headers[^5] - '0') : ReadQos(headers, Pub);
+
+    /// <summary>The highest QoS with which a stored message is sent.</summary>
+    public static byte ReadSentQos(ReadOnlySpan<byte> headers) => IsPlain(headers) || HeaderBlock.Find(headers, Ordered).IsEmpty ? ReadQos(headers) : default;
 
     public static bool IsRetained(ReadOnlySpan<byte> headers) => HeaderBlock.Find(headers, Retain) is [(byte)'1'];
 

@@ -13,9 +13,6 @@ internal sealed partial class MessageDispatcher
     /// <summary>Most accounts that a message may pass through. A configuration has no cycles, but one may exist during a reload.</summary>
     private const int MaxDepth = 32;
 
-    /// <summary>Makes MQTT sessions take a message from their account's log. It stays behind, since the log of another account lacks the message.</summary>
-    private const string MqttQosHeader = "Nmqtt-Pub:";
-
     private Dictionary<SubjectTree, MatchCache>? _otherCaches;
 
     /// <summary>Dispatcher for messages forwarded to other accounts.</summary>
@@ -73,7 +70,9 @@ internal sealed partial class MessageDispatcher
         bool allowsTrace = false, bool isShared = false)
     {
         headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
-        headers = HasMqttQos(headers) ? HeaderBlock.Rewrite(headers, "", MqttQosHeader) : headers;
+
+        // The log of the other account lacks the message.
+        headers = MqttQosHeader.IsIn(headers) ? HeaderBlock.Rewrite(headers, "", MqttQosHeader.Start) : headers;
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         Utf8Formatter.TryFormat(headers.Length + message.Payload.Length, digits, out var totalCount);
         Utf8Formatter.TryFormat(headers.Length, digits[totalCount..], out var headerCount);
@@ -114,8 +113,6 @@ internal sealed partial class MessageDispatcher
             : Trace is { } trace ? next.DispatchTraced(message.As(subject), trace, new MappedLeafSource(leaf))
             : next.Dispatch<MappedLeafSource, Untraced>(message.As(subject), new MappedLeafSource(leaf));
     }
-
-    private static bool HasMqttQos(ReadOnlySpan<byte> headers) => headers.IndexOf("\r\nNmqtt-Pub:"u8) >= 0;
 
     private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) =>
         trace is null ? Dispatch(message) : DispatchTraced(message, trace, default(LocalSource));

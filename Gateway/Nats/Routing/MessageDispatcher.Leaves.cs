@@ -71,7 +71,7 @@ internal sealed partial class MessageDispatcher
         if (Trace is not { IsProbe: true } && import.TryBring(message.Subject, out var subject))
         {
             var shown = MessageTrace.IsAskedFor(message.Headers) ? Without(message.As(subject), MessageTrace.HeaderPrefix) : message.As(subject);
-            shown = HasMqttQos(shown.Headers) ? Without(shown, MqttQosHeader) : shown;
+            shown = MqttQosHeader.IsIn(shown.Headers) ? Without(shown, MqttQosHeader.Start) : shown;
             RelayOfLeaf(leaf, origin: default, shown, queueGroups, plainSizeDigits, ref tally);
         }
     }

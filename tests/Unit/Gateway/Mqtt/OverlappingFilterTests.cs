@@ -27,7 +27,7 @@ public sealed class OverlappingFilterTests
 
         table.Remove(table.Find("home/#")!);
         table.Set(Subscription("+/7", identifier: 9));
-        index.Change(table.ToArray(), table.TakeChanges());
+        index.Change(table.TakeChanges());
         Assert.Equal([table.Find("+/7")!, table.Find("home/7")!], index.FindCandidates("home.7"u8).ToArray());
     }
 
@@ -42,7 +42,7 @@ public sealed class OverlappingFilterTests
         }
 
         var index = new SubscriptionIndex();
-        index.Change(table.ToArray(), table.TakeChanges());
+        index.Change(table.TakeChanges());
         return index;
     }
 

@@ -1,0 +1,83 @@
+using Bayou.Gateway.Mqtt.Stores;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>Takes changes of the subscriptions, and notes them for the record. A large session saves only these, so a SUBSCRIBE goes through no others.</summary>
+internal sealed partial class Session
+{
+    /// <summary>The filters that have begun, changed or ended since all were recorded. It stops growing once they are too many for a record.</summary>
+    private readonly HashSet<string> _unlisted = new(StringComparer.Ordinal);
+
+    /// <summary>The places in the retained messages when all subscriptions were recorded; null for none.</summary>
+    private Dictionary<string, ulong?>? _listedPlaces;
+
+    /// <summary>Counts the calls of <see cref="Subscribe"/>.</summary>
+    private int _changeCount;
+
+    private bool _readsLog;
+
+    /// <summary>Takes the changed subscriptions. <paramref name="end"/> is a recent end of the log if one of them begins to read it.</summary>
+    public void Subscribe(SubscriptionTable table, ulong end)
+    {
+        var changes = table.TakeChanges();
+        lock (_gate)
+        {
+            Advance();
+            _index.Change(changes);
+            (_readsLog, _changeCount) = (table.ReadsLog, _changeCount + 1);
+            foreach (var filter in changes.Select(static change => change.Subscription.Record.Filter))
+            {
+                if (_unlisted.Count <= SessionWriter.MaxChanges)
+                {
+                    _unlisted.Add(filter);
+                }
+
+                if (table.Find(filter) is null)
+                {
+                    _retainedReads.Remove(filter);
+                }
+            }
+        }
+
+        MarksOrigin = table.HasNoLocal;
+        var (begun, ended) = table.TakePatternChanges();
+        _stores.Log.Change(this, begun, ended, end);
+    }
+
+    /// <summary>Under the lock: all subscriptions, or if that is allowed and they are few, only the changes since, with the filters that have ended.</summary>
+    private (SubscriptionRecord[] Subscriptions, FilterList? List) RecordSubscriptions(bool mayBeChanges)
+    {
+        var places = FindRetainedPlaces();
+        _unlisted.UnionWith(places.Except(_listedPlaces ?? []).Concat(_listedPlaces?.Except(places) ?? []).Select(static place => place.Key));
+
+        // While one is hidden, each save changes all the others.
+        if (mayBeChanges && _unlisted.Count <= SessionWriter.MaxChanges && _index.HiddenCount == 0)
+        {
+            var changed = _unlisted.Select(_index.Find).OfType<SessionSubscription>().OrderBy(static one => one.Order);
+            return ([.. changed.Select(Record)], new FilterList { Ended = [.. _unlisted.Where(filter => _index.Find(filter) is null)] });
+        }
+
+        _unlisted.Clear();
+        _listedPlaces = places.Count > 0 ? places : null;
+        return (Array.ConvertAll(Subscriptions, Record), null);
+
+        SubscriptionRecord Record(SessionSubscription one)
+        {
+            var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null;
+            return place == one.Record.RetainedAfter ? one.Record : one.Record with { RetainedAfter = place };
+        }
+    }
+
+    /// <summary>Under the lock: the place in the retained messages of each filter that has not been sent all of them.</summary>
+    private Dictionary<string, ulong?> FindRetainedPlaces()
+    {
+        var places = _retainedReads.ToDictionary(static read => read.Key, static read => (ulong?)read.Value.After, StringComparer.Ordinal);
+        if (_queue.FirstOrDefault(static waiting => waiting.Filter is not null) is { } first)
+        {
+            // The queue is filled only when it is empty, so its retained messages are of one subscription.
+            places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
+        }
+
+        return places;
+    }
+}
