@@ -36,8 +36,8 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     public Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
     {
         var account = publisher.Account;
-        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !account.HasJetStream || accounts.FindQuickly(account) is not null
-            || (_tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause))
+        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !accounts.MayHaveStreams(account)
+            || accounts.FindQuickly(account) is not null || (_tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause))
         {
             return null;
         }
@@ -84,7 +84,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
                     _inUse.TryRemove(entry);
                     _tried.TryRemove(entry.Key, out _);
                 }
-                else if (accounts.Find(entry.Key) is null && accounts.HasFormerSessions(entry.Key))
+                else if (accounts.Find(entry.Key) is null)
                 {
                     await TryOpenAsync(entry.Key, stoppingToken);
                 }
@@ -119,7 +119,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     {
         try
         {
-            await accounts.OpenAsync(account).WaitAsync(stopping);
+            await accounts.OpenUnknownAsync(account).WaitAsync(stopping);
         }
         catch (Exception exception)
         {
@@ -128,7 +128,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         }
     }
 
-    [LoggerMessage(3420, LogLevel.Debug, "The MQTT sessions of nats-server in account {Account} cannot be moved yet")]
+    [LoggerMessage(3420, LogLevel.Debug, "The MQTT sessions that account {Account} has from nats-server, or at the hub, cannot be opened yet")]
     private static partial void LogNotOpened(ILogger logger, Exception exception, string account);
 
     [LoggerMessage(3428, LogLevel.Warning, "Messages for MQTT clients in account {Account} are not retained: {Reason}")]

@@ -8,6 +8,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,7 +19,7 @@ namespace Bayou.Gateway.Mqtt;
 /// <summary>Adds the protocol of MQTT.</summary>
 public static class MqttServices
 {
-    /// <summary>Adds nothing unless MQTT has a port. The host must have the services of <see cref="JetStreamServices.AddJetStreamGateway"/>.</summary>
+    /// <summary>Adds nothing unless MQTT has a port. Without the services of <see cref="JetStreamServices.AddJetStreamGateway"/>, a hub stores.</summary>
     public static IServiceCollection AddMqtt(this IServiceCollection services, GatewayOptions options) => options.Mqtt.Port is null
         ? services
         : services
@@ -55,11 +56,11 @@ public static class MqttServices
 
     private static MqttAccounts CreateAccounts(IServiceProvider provider)
     {
-        var (jetStream, time) = (provider.GetRequiredService<JetStreamGateway>(), provider.GetRequiredService<TimeProvider>());
+        var (jetStream, time) = (provider.GetService<JetStreamGateway>(), provider.GetRequiredService<TimeProvider>());
         var logger = provider.GetRequiredService<ILogger<MqttGateway>>();
         var streams = new StreamServices(
             provider.GetRequiredService<IGrainFactory>(), provider.GetRequiredService<ChannelClient>(), provider.GetRequiredService<PublishBacklog>(),
-            jetStream.Encryption, time, logger);
+            jetStream?.Encryption ?? RecordEncryption.None, time, logger);
         var accounts = new MqttAccounts(
             jetStream, streams, provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<ServerIdentity>().Id,
             new MqttFormats(jetStream, provider.GetService<RouteMesh>()));

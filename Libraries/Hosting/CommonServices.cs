@@ -94,7 +94,7 @@ internal static class CommonServices
         options.Gateway.JetStream.IsEnabled
             ? services.AddSingleton(provider => new ClientGate(timeout, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
                 .AddForwarding(options.Gateway).AddMqtt(options.Gateway).AddOwnStreams()
-            : services;
+            : services.AddMqtt(options.Gateway);
 
     /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>
     public static IServiceCollection AddPages(this IServiceCollection services, ServerOptions options)

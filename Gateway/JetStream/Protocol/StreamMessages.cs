@@ -173,6 +173,10 @@ internal sealed record MessageGetRequest
     [JsonPropertyName("next_by_subj")]
     public string? NextOf { get; init => field = Optional.Of(value); }
 
+    /// <summary>Several filters for a batch, in place of <see cref="NextOf"/>. Only Bayou has this, for the MQTT sessions of leaves.</summary>
+    [JsonPropertyName("next_by_subjects")]
+    public IReadOnlyList<string>? NextOfAny { get; init => field = Optional.Of(value); }
+
     public DateTimeOffset? StartTime { get; init; }
 
     [JsonPropertyName("no_hdr")]
@@ -193,11 +197,12 @@ internal sealed record MessageGetRequest
 
     /// <summary>Whether the request selects nothing.</summary>
     [JsonIgnore]
-    public bool IsEmpty => this is { Sequence: 0, LastOf: null, NextOf: null, NewestOf: null, StartTime: null };
+    public bool IsEmpty => this is { Sequence: 0, LastOf: null, NextOf: null, NextOfAny: null, NewestOf: null, StartTime: null };
 
     [JsonIgnore]
     public bool HasConflict => this is { LastOf: not null } and not { Sequence: 0, StartTime: null, NextOf: null, Batch: 0, NewestOf: null }
-        or { Sequence: > 0, StartTime: not null } or { NextOf: not null, NewestOf: not null } or { UpToSequence: > 0, UpToTime: not null } or { Batch: < 0 };
+        or { Sequence: > 0, StartTime: not null } or { NextOf: not null, NewestOf: not null } or { UpToSequence: > 0, UpToTime: not null } or { Batch: < 0 }
+        or ({ NextOfAny: not null } and not { Batch: > 0, NextOf: null, NewestOf: null });
 
     public MessageQuery ToQuery() => this switch
     {
@@ -209,7 +214,7 @@ internal sealed record MessageGetRequest
 
     public MessageScan ToScan() => new()
     {
-        Filters = NewestOf is { } subjects ? [.. subjects] : NextOf is { } filter ? [filter] : [],
+        Filters = (NewestOf ?? NextOfAny) is { } subjects ? [.. subjects] : NextOf is { } filter ? [filter] : [],
         From = Sequence,
         Since = TimestampOf(StartTime),
         IsNewestOnly = NewestOf is not null,

@@ -59,7 +59,7 @@ internal sealed class DirectGets(
         request = filter.Length > 0 ? request with { LastOf = filter } : request;
         return !isRead ? "408 Malformed Request"
             : request.IsEmpty ? "408 Empty Request"
-            : isAmbiguous || request.HasConflict || request.NewestOf?.All(SubjectNames.IsSubject) == false ? "408 Bad Request"
+            : isAmbiguous || request.HasConflict || (request.NewestOf ?? request.NextOfAny)?.All(SubjectNames.IsSubject) == false ? "408 Bad Request"
             : null;
     }
 

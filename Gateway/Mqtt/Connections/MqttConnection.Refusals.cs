@@ -35,7 +35,9 @@ internal sealed partial class MqttConnection : IHeldPublisher
     public bool IsOutdated(RefusedPublish refused) => refused is { IsOvertaken: true, CanWait: true } && _account!.Stores.Retained.HasRefused(refused);
 
     public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since) =>
-        since is { } mark && _account!.Stores.Retained.HasRefused(refused) ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark) : refused.Message;
+        since is { } mark && _account!.Stores.Retained.HasRefused(refused)
+            ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark)
+            : refused.Message;
 
     public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
     {

@@ -9,6 +9,7 @@ using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
@@ -28,13 +29,15 @@ internal sealed partial class AccountStores : IInternalSubscriber
 
     private readonly PublishBacklog _backlog;
 
-    public AccountStores(Account account, MqttStreams streams, StreamServices services)
+    public AccountStores(Account account, MqttStreams streams, StreamServices services, StreamsAtHub? hub)
     {
         (Account, Streams, Time, _backlog, Publishers) = (account, streams, services.Time, services.Backlog, new InternalPublishers(account.Router));
-        var (log, retained) = (new MqttStream(streams.Log, Publishers, services), new MqttStream(streams.Retained, Publishers, services));
-        Sessions = new SessionStore(new MqttStream(streams.Sessions, Publishers, services), log, retained, Time, services.Logger);
+        var (log, retained) = (Open(streams.Log), Open(streams.Retained));
+        Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
         Log = new MessageLog(log);
         Retained = new RetainedMessages(retained);
+
+        MqttStream Open(StreamSettings stream) => hub?.Open(stream) ?? new LocalStream(stream, Publishers, services);
     }
 
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>

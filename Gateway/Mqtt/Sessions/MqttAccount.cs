@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
@@ -17,18 +16,19 @@ internal sealed partial class MqttAccount : IDisposable
     /// <summary>Failed sweeps in a row after which the failure is logged: more than a failover takes.</summary>
     private const int QuietFailures = 5;
 
-    private readonly JetStreamApi _api;
+    /// <summary>Null if the streams are at a hub.</summary>
+    private readonly JetStreamApi? _api;
+
     private readonly StreamServices _services;
     private readonly InternalSubscription[] _subscriptions;
     private readonly CancellationTokenSource _stopping = new();
     private readonly SharedCall<bool> _prepare;
     private volatile bool _isPrepared;
 
-    public MqttAccount(
-        Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
+    public MqttAccount(AccountStores stores, JetStreamApi? api, StreamServices services, CurrentSettings settings, string server)
     {
-        (_api, _services, _prepare) = (api, services, new(MoveSessionsAsync));
-        Stores = new AccountStores(account, streams, services) { Formats = formats };
+        (Stores, _api, _services, _prepare, _isPrepared) = (stores, api, services, new(MoveSessionsAsync), api is null);
+        var account = stores.Account;
         Owners = new SessionOwners(Stores, server);
         Shares = new SharedSubscriptions(Stores, Owners, settings, services.Logger);
         Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);
@@ -53,7 +53,7 @@ internal sealed partial class MqttAccount : IDisposable
     public Sweeper Sweeper { get; }
 
     private NatsServerSessions FormerSessions =>
-        new(Stores, name => _api.Streams.Account.FindInCatalog(name) is { } stream ? new MqttStream(stream, Stores.Publishers, _services) : null);
+        new(Stores, name => _api!.Streams.Account.FindInCatalog(name) is { } stream ? new LocalStream(stream, Stores.Publishers, _services) : null);
 
     /// <summary>Completes when clients can be served.</summary>
     public Task PrepareAsync() => _isPrepared ? Task.CompletedTask : _prepare.CallAsync();
@@ -89,7 +89,11 @@ internal sealed partial class MqttAccount : IDisposable
                 Shares.Tend();
                 await Sweeper.SweepAsync();
                 await Shares.UpgradeAsync();
-                await FormerSessions.DeleteStreamsAsync(_api);
+                if (_api is not null)
+                {
+                    await FormerSessions.DeleteStreamsAsync(_api);
+                }
+
                 failures = 0;
             }
             catch (Exception exception)

@@ -8,12 +8,16 @@ using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>The accounts in which MQTT is used. An account gets its streams with its first MQTT client, and costs nothing until then. Any thread.</summary>
-internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
+/// <summary>
+/// The accounts in which MQTT is used. An account gets its streams with its first MQTT client, and costs nothing until then. Without
+/// <paramref name="jetStream"/>, they are at the hub. Any thread.
+/// </summary>
+internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices services, CurrentSettings settings, string server, MqttFormats formats)
 {
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<Account, MqttAccount> _open = new();
     private readonly ConcurrentDictionary<Account, SharedCall<bool>> _creations = new();
+    private readonly Dictionary<Account, StreamsAtHub> _hubs = [];
 
     public IEnumerable<MqttAccount> All => _open.Select(static pair => pair.Value);
 
@@ -23,10 +27,11 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
     /// <summary>The account as it is served with the streams that it has now; null if it lacks some.</summary>
     public MqttAccount? Find(Account account)
     {
-        var api = jetStream.Find(account.Name);
+        var api = jetStream?.Find(account.Name);
         lock (_gate)
         {
-            var (streams, known) = (account.HasJetStream ? MqttStreams.Find(api) : null, _open.GetValueOrDefault(account));
+            var (hub, known) = (_hubs.GetValueOrDefault(account), _open.GetValueOrDefault(account));
+            var streams = api is not null && account.HasJetStream ? MqttStreams.Find(api) : hub?.Current;
             if (known is not null && streams?.AreSameAs(known.Stores.Streams) == true)
             {
                 return known;
@@ -34,29 +39,38 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
 
             if (known is not null)
             {
-                Close(account);
+                End(account);
             }
 
-            return streams is null ? null : _open[account] = new MqttAccount(account, streams, api, services, settings, server, formats);
+            return streams is null ? null
+                : _open[account] = new MqttAccount(new AccountStores(account, streams, services, hub) { Formats = formats }, api, services, settings, server);
         }
     }
 
     /// <summary>Like <see cref="Find"/>, but for each message: does not look the streams up again if the account is served already.</summary>
     public MqttAccount? FindQuickly(Account account) => _open.GetValueOrDefault(account) ?? Find(account);
 
-    /// <summary>Whether nats-server has left sessions in an account.</summary>
-    public bool HasFormerSessions(Account account) => jetStream.Find(account.Name).Streams.Account.FindInCatalog(NatsServerSessions.StreamName) is not null;
+    public bool MayHaveStreams(Account account) => jetStream is null || account.HasJetStream;
+
+    /// <summary>Serves an account without a client if it has sessions that are not known here: those that nats-server has left, or those at the hub.</summary>
+    public Task OpenUnknownAsync(Account account) => jetStream is null ? (HubOf(account) is { HasAnswered: false } hub ? hub.LookUpAsync() : Task.CompletedTask)
+        : jetStream.Find(account.Name).Streams.Account.FindInCatalog(NatsServerSessions.StreamName) is not null ? OpenAsync(account)
+        : Task.CompletedTask;
 
     /// <summary>Finds an account, or creates its streams.</summary>
     /// <exception cref="MqttException">The account cannot have them.</exception>
     public async Task<MqttAccount> OpenAsync(Account account)
     {
-        if (!account.HasJetStream)
+        if (!MayHaveStreams(account))
         {
             throw new MqttException(ReasonCode.ServerUnavailable, "the client's account has no JetStream");
         }
 
-        await jetStream.Ready.WaitAsync(Timeout, services.Time);
+        if (jetStream is not null)
+        {
+            await jetStream.Ready.WaitAsync(Timeout, services.Time);
+        }
+
         if (Find(account) is not { } found)
         {
             await _creations.GetOrAdd(account, key => new(() => CreateAsync(key))).CallAsync();
@@ -75,6 +89,18 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
 
     public void Close(Account account)
     {
+        lock (_gate)
+        {
+            End(account);
+            if (_hubs.Remove(account, out var hub))
+            {
+                hub.Dispose();
+            }
+        }
+    }
+
+    private void End(Account account)
+    {
         _creations.TryRemove(account, out _);
         if (_open.TryRemove(account, out var known))
         {
@@ -82,8 +108,22 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
         }
     }
 
+    private StreamsAtHub HubOf(Account account)
+    {
+        lock (_gate)
+        {
+            return _hubs.TryGetValue(account, out var hub) ? hub : _hubs[account] = new StreamsAtHub(account, settings, services);
+        }
+    }
+
     private async Task<bool> CreateAsync(Account account)
     {
+        if (jetStream is null)
+        {
+            await HubOf(account).LookUpAsync(creates: true);
+            return true;
+        }
+
         var api = jetStream.Find(account.Name);
         var streams = await MqttStreams.CreateAsync(api, settings.Options.Mqtt.StreamReplicas);
         await Task.WhenAll(

@@ -20,7 +20,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// </summary>
 /// <param name="stores">The stores of the account.</param>
 /// <param name="open">Opens one of the account's streams by its name; null if there is none.</param>
-internal sealed class NatsServerSessions(AccountStores stores, Func<string, MqttStream?> open)
+internal sealed class NatsServerSessions(AccountStores stores, Func<string, LocalStream?> open)
 {
     public const string StreamName = "$MQTT_sess";
 
@@ -71,7 +71,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
         }
     }
 
-    private static async Task DrainAsync(MqttStream? stream, Func<StoredMessage, Task> take)
+    private static async Task DrainAsync(LocalStream? stream, Func<StoredMessage, Task> take)
     {
         while (stream is not null && await stream.ScanAsync([], after: 0, PageLength) is { Messages: [.., var last] } page)
         {
@@ -83,7 +83,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
     private static List<JsonProperty> MembersOf(JsonElement session, string name) =>
         session.TryGetProperty(name, out var members) && members.ValueKind == JsonValueKind.Object ? [.. members.EnumerateObject()] : [];
 
-    private async Task<bool> TryMoveAsync(StoredMessage stored, MqttStream? messages)
+    private async Task<bool> TryMoveAsync(StoredMessage stored, LocalStream? messages)
     {
         if (stored.Payload.Length == 0)
         {
@@ -165,7 +165,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
     }
 
     /// <summary>Copies the messages that a consumer has not had acknowledged. One that two consumers of the session wait for is stored once.</summary>
-    private async Task CopyAsync(MqttStream messages, string name, string key, SubscriptionRecord[] subscriptions)
+    private async Task CopyAsync(LocalStream messages, string name, string key, SubscriptionRecord[] subscriptions)
     {
         if (await messages.InspectConsumerAsync(name) is not { } consumer)
         {

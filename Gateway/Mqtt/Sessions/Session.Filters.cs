@@ -2,7 +2,7 @@ using Bayou.Gateway.Mqtt.Stores;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>Takes changes of the subscriptions, and notes them for the record. A large session saves only these, so a SUBSCRIBE goes through no others.</summary>
+/// <summary>Takes changes of the subscriptions, and notes them for the record. A large session saves only these, and not all its filters.</summary>
 internal sealed partial class Session
 {
     /// <summary>The filters that have begun, changed or ended since all were recorded. It stops growing once they are too many for a record.</summary>

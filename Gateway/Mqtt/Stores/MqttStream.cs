@@ -1,16 +1,10 @@
-using System.Buffers.Binary;
-using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
-using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
-using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Stores;
@@ -19,77 +13,30 @@ namespace Bayou.Gateway.Mqtt.Stores;
 internal sealed record StreamServices(
     IGrainFactory Grains, ChannelClient Channels, PublishBacklog Backlog, RecordEncryption Encryption, TimeProvider Time, ILogger Logger);
 
-/// <summary>
-/// An ordinary stream in which MQTT keeps something, written and read without the API. Messages are stored under subjects that the stream does not capture,
-/// so that no client can publish one. Any thread.
-/// </summary>
-internal sealed class MqttStream : IPubAckWriter
+/// <summary>An ordinary stream in which MQTT keeps something, in this cluster or at a hub. Any thread.</summary>
+internal abstract class MqttStream(StreamSettings settings)
 {
-    /// <summary>Most filters that are looked up one by one.</summary>
-    private const int MaxLookups = 8;
-
-    /// <summary>After more polls in a row without an answer, the devices that wait are told by the end of their connections.</summary>
-    private const int MaxLostPolls = 3;
-
-    private readonly StreamServices _services;
-    private readonly ChannelName _channel;
-    private readonly ChannelPublisher _publisher;
-    private readonly StoredMessages _stored;
-    private readonly AwaitedReplies<long, (ulong, PublishVerdict?)> _writes = new();
-    private long _writeCount;
-    private int _lostPolls;
-
-    public MqttStream(StreamSettings settings, InternalPublishers replies, StreamServices services)
-    {
-        (Settings, _services, _channel, _stored) = (settings, services, new ChannelName(settings.Channel), new StoredMessages(services.Encryption));
-        _publisher = new ChannelPublisher(_channel, services.Channels, services.Backlog, replies, this, static _ => { }, services.Logger, services.Encryption);
-    }
-
-    public StreamSettings Settings { get; }
-
-    /// <summary>Whether a refusal is one of this stream.</summary>
-    public bool HasRefused(RefusedPublish refused) => refused.Channel == _publisher;
+    public StreamSettings Settings => settings;
 
     /// <summary>The sender of what the server stores of its own accord.</summary>
     public StreamingConnection Server { get; } = new();
 
-    private IStreamGrain Grain => _services.Grains.GetStream(_channel.Value);
+    /// <summary>Whether a refusal is one of this stream, and has the message for another try.</summary>
+    public abstract bool HasRefused(RefusedPublish refused);
+
+    /// <summary>The message of such a refusal, in plain text.</summary>
+    public virtual StoredMessage Open(HeldRecord held) => throw new NotSupportedException();
 
     /// <summary>
     /// Sends a message on its way. The sender counts it, and notes a refusal. A client's message is added on its read loop, and leaves with
     /// <see cref="StreamingConnection.SendTouched"/> or, if <paramref name="leavesSoon"/>, without it.
     /// </summary>
-    public void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
-    {
-        if (!TryAdd(sender, message, token: []))
-        {
-            return;
-        }
-
-        if (leavesSoon || sender == Server)
-        {
-            _publisher.SendSoon();
-        }
-        else
-        {
-            sender.Touch(_publisher);
-        }
-    }
+    public abstract void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false);
 
     /// <summary>Stores a message, and returns its sequence; null if its headers expect a sequence that is not the last.</summary>
     /// <exception cref="MqttException">The message is not stored, or may not be.</exception>
-    public async Task<ulong?> WriteAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id = null)
-    {
-        var (number, token) = (Interlocked.Increment(ref _writeCount), new byte[sizeof(long)]);
-        BinaryPrimitives.WriteInt64LittleEndian(token, number);
-        using var write = _writes.Expect(number);
-        if (!TryAdd(Server, NewRecord.Of(subject, replyTo: [], id, headers, payload), token))
-        {
-            throw new MqttException(ReasonCode.ServerBusy, PublishBacklog.IsFull);
-        }
-
-        _publisher.SendSoon();
-        return await write.Reply.WaitAsync(PublishBacklog.Timeout, _services.Time) switch
+    public async Task<ulong?> WriteAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id = null) =>
+        await StoreAsync(subject, headers, payload, id) switch
         {
             (var sequence, null) => sequence,
             (_, { Reason: PublishRefusal.Duplicate } first) => first.Sequence,
@@ -99,106 +46,24 @@ internal sealed class MqttStream : IPubAckWriter
                 IsStoreFull = RefusedPublish.LacksRoom(verdict),
             },
         };
-    }
-
-    /// <summary>A message that the stream has refused, in plain text.</summary>
-    public StoredMessage Open(HeldRecord held)
-    {
-        var message = held.Message;
-        return _stored.Open(new(0, 0, Encoding.UTF8.GetString(message.Subject), message.Headers.ToArray(), message.Payload.ToArray(), message.IsEncrypted));
-    }
 
     /// <summary>Reads one message; null if none matches.</summary>
-    public async ValueTask<StoredMessage?> ReadAsync(MessageQuery query) =>
-        (await _services.Channels.ReadAsync(_channel, query) ?? throw Gone()) is { Sequence: > 0 } found ? _stored.Open(found) : null;
+    public abstract ValueTask<StoredMessage?> ReadAsync(MessageQuery query);
 
     /// <summary>Reads up to <paramref name="count"/> messages that match the filters, or all without one, after a sequence.</summary>
-    public async Task<ScanPage> ScanAsync(string[] filters, ulong after, long count)
-    {
-        var page = await AskAsync(() => Grain.ScanAsync(new MessageScan { Filters = filters, From = after + 1, Count = count })) ?? throw Gone();
-        return page with { Messages = Array.ConvertAll(page.Messages, _stored.Open) };
-    }
+    public abstract Task<ScanPage> ScanAsync(string[] filters, ulong after, long count);
 
-    /// <summary>
-    /// As <see cref="ScanAsync"/>, for filters that may match few messages. A scan reads thousands of others before it asks the index, which many sessions
-    /// that come back at once cannot afford. So the index is asked for the first two matches, and only then for the number of the others.
-    /// </summary>
-    public async Task<ScanPage> ReadNextAsync(string[] filters, ulong after, int count)
-    {
-        if (filters.Length > MaxLookups)
-        {
-            return await ScanAsync(filters, after, count);
-        }
-
-        var found = await Task.WhenAll(filters.Select(filter => FindNextAsync(filter, after)));
-        if (found.OfType<StoredMessage>().MinBy(static message => message.Sequence) is not { } first)
-        {
-            return new ScanPage([], 0);
-        }
-
-        // A filter that had no match may have got one before the match of another was stored. A second look sees all up to that.
-        var others = await Task.WhenAll(filters.Select((filter, i) => FindNextAsync(filter, found[i]?.Sequence == first.Sequence ? first.Sequence : after)));
-        if (others.Min(static message => message?.Sequence) is not { } second)
-        {
-            return new ScanPage([first], 0);
-        }
-
-        var page = await ScanAsync(filters, Math.Min(first.Sequence, second) - 1, count: 1);
-        if (page is not { PendingCount: > 0, Messages: [var only] })
-        {
-            return page;
-        }
-
-        var rest = await ScanAsync(filters, only.Sequence, (long)Math.Min(page.PendingCount, (ulong)count));
-        return rest with { Messages = [only, .. rest.Messages] };
-    }
+    /// <summary>As <see cref="ScanAsync"/>, for filters that may match few messages.</summary>
+    public virtual Task<ScanPage> ReadNextAsync(string[] filters, ulong after, int count) => ScanAsync(filters, after, count);
 
     /// <summary>Reads the messages after a sequence. If there are none, it waits some seconds for one.</summary>
-    public async Task<StreamExcerpt> FollowAsync(ulong after)
-    {
-        try
-        {
-            var excerpt = await AskAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: ""))) ?? throw Gone();
-            _lostPolls = 0;
-            return excerpt with { Messages = Array.ConvertAll(excerpt.Messages, _stored.Open) };
-        }
-        catch (TimeoutException) when (Interlocked.Increment(ref _lostPolls) <= MaxLostPolls)
-        {
-            // The call was lost, as with a silent server. The caller asks again: a failure would disconnect every device that waits here.
-            return new StreamExcerpt([], after, PendingCount: 0);
-        }
-    }
+    public abstract Task<StreamExcerpt> FollowAsync(ulong after);
 
-    public async Task<StreamStats> InspectAsync(StreamQuestion question) => await AskAsync(() => Grain.InspectAsync(question)) ?? throw Gone();
+    public abstract Task<StreamStats> InspectAsync(StreamQuestion question);
 
-    public async Task<ConsumerStats?> InspectConsumerAsync(string name) => (await AskAsync(() => Grain.InspectConsumersAsync(name)))?.FirstOrDefault();
+    public abstract Task PurgeAsync(StreamPurge purge);
 
-    public Task DeleteConsumerAsync(string name) => AskAsync(() => Grain.DeleteConsumerAsync(name));
+    protected abstract Task<(ulong Sequence, PublishVerdict? Verdict)> StoreAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id);
 
-    public Task PurgeAsync(StreamPurge purge) => AskAsync(() => Grain.PurgeAsync(purge));
-
-    void IPubAckWriter.Write(
-        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
-    {
-        _writes.Answer(BinaryPrimitives.ReadInt64LittleEndian(ackInbox), (sequence, verdict));
-    }
-
-    private Task<StoredMessage?> FindNextAsync(string filter, ulong after) => ReadAsync(new MessageQuery(after + 1, filter)).AsTask();
-
-    private bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> token)
-    {
-        sender.OnPublishIssued(message.Cost);
-        if (_publisher.TryAdd(sender, message, token))
-        {
-            return true;
-        }
-
-        _services.Backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
-        sender.OnPublishRefused(message.Cost);
-        return false;
-    }
-
-    private Task<T> AskAsync<T>(Func<Task<T>> ask) => _services.Channels.UnlessAbsentAsync(_channel, () => LeaderCalls.RetryAsync(_services.Time, ask));
-
-    private MqttException Gone() => new(ReasonCode.ServerUnavailable, $"the stream {Settings.Name} has been deleted");
+    protected MqttException Gone() => new(ReasonCode.ServerUnavailable, $"the stream {Settings.Name} has been deleted");
 }

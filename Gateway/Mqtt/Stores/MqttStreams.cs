@@ -16,7 +16,7 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     private const string RetainedName = "$MQTT_rmsgs";
 
     /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
-    private static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
     /// <summary>The streams, if this server knows them all and none is still being restored.</summary>
     public static MqttStreams? Find(JetStreamApi api) =>

@@ -22,6 +22,9 @@ public sealed record GatewayOptions
     /// <summary>Name shown in INFO and monitoring; the server's id where none is given.</summary>
     public string? ServerName { get; init; }
 
+    /// <summary>The name under which a leaf keeps the streams of MQTT at its hub: that of its cluster, or else its own; null if not set.</summary>
+    public string? MqttSite => Cluster is { } cluster ? cluster.Name : ServerName;
+
     /// <summary>Tags, in lower case, by which streams and system requests choose this server (<c>server_tags</c>). Default none.</summary>
     public IReadOnlyList<string> Tags { get; init; } = [];
 

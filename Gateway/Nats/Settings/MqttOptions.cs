@@ -56,6 +56,9 @@ public sealed record MqttOptions
     /// <summary>Replicas of the streams that are created for an account (<c>stream_replicas</c>); 0 for one on each server, up to three.</summary>
     public int StreamReplicas { get; init; }
 
+    /// <summary>The JetStream domain of the hub at which a leaf without JetStream keeps the streams (<c>js_domain</c>); null for none.</summary>
+    public string? Domain { get; init; }
+
     /// <summary>A client that publishes with QoS 2 is disconnected (<c>reject_qos2_publish</c>). Default false.</summary>
     public bool RejectsQos2 { get; init; }
 

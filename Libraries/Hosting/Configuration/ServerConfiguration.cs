@@ -173,12 +173,25 @@ internal static class ServerConfiguration
     /// <summary>Turns MQTT off where it has no streams for its sessions. Such a file has always started, so it is not refused.</summary>
     private static ServerOptions WithoutUnservedMqtt(ServerOptions options, ConfigReport report)
     {
-        if (options.Gateway is not { Mqtt.Port: not null, JetStream.IsEnabled: false })
+        var gateway = options.Gateway;
+        if (gateway is { Mqtt.Domain: { } domain, JetStream.IsEnabled: true })
+        {
+            if (domain != gateway.JetStream.Domain)
+            {
+                report.AddWarning(report.LocationOf("mqtt.js_domain"), "js_domain has no effect with jetstream: sessions are kept in this server's own");
+            }
+
+            return options with { Gateway = gateway with { Mqtt = gateway.Mqtt with { Domain = null } } };
+        }
+
+        if (gateway is { Mqtt.Port: null } or { JetStream.IsEnabled: true } or { Mqtt.Domain: not null, MqttSite: not null, Uplink.IsUsed: false })
         {
             return options;
         }
 
-        report.AddWarning(report.LocationOf("mqtt"), "mqtt has no effect without jetstream, in whose streams sessions and messages are kept");
+        report.AddWarning(report.LocationOf("mqtt"), gateway.Mqtt.Domain is null
+            ? "mqtt has no effect without jetstream, in whose streams sessions and messages are kept"
+            : "mqtt has no effect: js_domain needs server_name, or in a cluster its name, to name the streams at the hub");
         return options with { Gateway = options.Gateway with { Mqtt = new() } };
     }
 

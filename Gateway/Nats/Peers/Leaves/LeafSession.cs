@@ -90,8 +90,11 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>The largest message that the other server may send.</summary>
     public int MaxPayloadBytes => Math.Max(Leaf.LimitPayload(Services.Options.MaxPayloadBytes), LargestAnswerBytes);
 
-    /// <summary>An outbox may have to fetch a message of its hub, which grows by a third as JSON. Such an answer must not end the connection.</summary>
-    private int LargestAnswerBytes =>
+    /// <summary>
+    /// An outbox may have to fetch a message of its hub, which grows by a third as JSON, and MQTT lists the subjects of its streams there. Such an answer must
+    /// not end the connection.
+    /// </summary>
+    private int LargestAnswerBytes => Leaf.Remote is not null && Services.Options.Mqtt.Domain is not null ? 64 << 20 :
         Leaf.Remote?.Forward is null ? 0 : ((Leaf.Terms.ServerPayloadBytes is > 0 and < (64 << 20) and var bytes ? bytes : 64 << 20) / 3 * 4) + (64 << 10);
 
     private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));

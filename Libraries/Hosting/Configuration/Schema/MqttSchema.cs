@@ -54,18 +54,19 @@ internal static class MqttSchema
         Set<int>("stream_replicas", Option.Int32, (m, value) => m with { StreamReplicas = Math.Max(0, value) })
             .Means("Replicas of the streams that are created for an account; 0 for one on each server, up to three.", "0")
             .Reloads("Gateway.Mqtt.StreamReplicas", "MQTT stream_replicas"),
+        Set<string>("js_domain", Option.String, (m, value) => m with { Domain = NullIfEmpty(value) })
+            .Means("At a leaf without `jetstream`: the domain of the hub that [keeps its sessions](mqtt.md#a-leaf-without-jetstream)."),
         Set<bool>("reject_qos2_publish", Option.Boolean, (m, value) => m with { RejectsQos2 = value })
             .Means("Disconnect a client that publishes with QoS 2.", "false"),
         Set<bool>("downgrade_qos2_subscribe", Option.Boolean, (m, value) => m with { DowngradesQos2 = value })
             .Means("Grant subscriptions QoS 1 at most.", "false"),
         Option.NotYet<ServerOptions>("ack_wait", because: "a message is sent again when its client reconnects, as MQTT has it").Or("ackwait"),
         Option.NotYet<ServerOptions>("js_api_timeout", because: "the streams are reached without the API").Or("api_timeout"),
-        Option.NotYet<ServerOptions>("js_domain", because: "sessions are kept in this server's own JetStream"),
         Option.NotYet<ServerOptions>("consumer_replicas", because: WithoutConsumers),
         Option.NotYet<ServerOptions>("consumer_memory_storage", because: WithoutConsumers));
 
     public static readonly ConfigOption<ServerOptions> Block = Option.Block("mqtt", Keys)
-        .Means("[MQTT clients](../programs/mqtt.md), on a port of their own and on the WebSocket port. They need `jetstream`.");
+        .Means("[MQTT clients](../programs/mqtt.md), on a port of their own and on the WebSocket port. They need `jetstream`, or `js_domain`.");
 
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {

@@ -1,0 +1,234 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using System.Text.Unicode;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
+using Bayou.Records.Retries;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>
+/// A stream of a leaf without JetStream, which lies at its hub and is reached as a client would reach it. Each subject is stored behind a prefix that the
+/// stream captures. A refused message cannot be held back, so its client is disconnected and sends it again.
+/// </summary>
+/// <param name="settings">The name of the stream, its creation time, and as its only subject the prefix with a wildcard.</param>
+/// <param name="hub">The way to the hub.</param>
+/// <param name="maxPayloadBytes">The size of the largest message that may be sent there.</param>
+/// <param name="services">The clock, and the count of refusals.</param>
+internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings)
+{
+    private const string TooLarge = "the message with its headers is larger than max_payload";
+    private const int PageLength = 512;
+    private const int PageBytes = 1 << 20;
+
+    /// <summary>Limit on the bytes of unanswered messages. A leaf connection with much more waiting would be closed as slow.</summary>
+    private const int MaxOpenBytes = 16 << 20;
+
+    private static readonly string[] HubHeaders =
+        ["Nats-Msg-Id:", "Nats-Stream:", "Nats-Subject:", "Nats-Sequence:", "Nats-Time-Stamp:", "Nats-Num-Pending:", "Nats-Last-Sequence:"];
+
+    private readonly string _prefix = settings.Subjects[0][..^1];
+    private long _openBytes;
+    private ulong _knownEnd;
+
+    /// <summary>Whether the hub has deleted the stream, or replaced it by another or by an older copy.</summary>
+    public bool IsGone { get; private set; }
+
+    /// <summary>Whether the servers of the leaf are told of each new message, for <see cref="FollowAsync"/>.</summary>
+    public bool IsFollowed { get; init; }
+
+    /// <summary>The log is read this often without a notice, since one may be lost.</summary>
+    private TimeSpan PollInterval => CallTimes.Of(services.Time).JobPause * 3;
+
+    public static int? ErrorCodeOf(JsonNode answer) => (int?)answer["error"]?["err_code"];
+
+    public static long CreatedOf(JsonNode info) => UnixTime.ToNanoseconds((DateTimeOffset)info["created"]!);
+
+    public override bool HasRefused(RefusedPublish refused) => false;
+
+    public override void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
+    {
+        sender.OnPublishIssued(cost: 0);
+        var storing = StoreAsync(message.Subject.ToArray(), message.Headers.ToArray(), message.Payload.ToArray(), message.MessageId.ToArray());
+        _ = AnswerAsync(sender, sender.Refusals?.Ticket ?? RefusalNotes.NoTicket, storing);
+    }
+
+    public override async ValueTask<StoredMessage?> ReadAsync(MessageQuery query)
+    {
+        var request = query.Sequence == 0 ? new JsonObject { ["last_by_subj"] = _prefix + query.Subject }
+            : query.Subject is null ? new JsonObject { ["seq"] = query.Sequence }
+            : new JsonObject { ["seq"] = query.Sequence, ["next_by_subj"] = _prefix + query.Subject };
+        var answer = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request);
+        return !HeaderBlock.HasStatus(answer.Headers) ? Open(answer) : HasStatus(answer, "404"u8) ? null : throw Unreadable();
+    }
+
+    public override async Task<ScanPage> ScanAsync(string[] filters, ulong after, long count)
+    {
+        var request = new JsonObject
+        {
+            ["next_by_subjects"] = new JsonArray([.. filters.DefaultIfEmpty(">").Select(filter => JsonValue.Create(_prefix + filter))]),
+            ["seq"] = after > 0 ? after + 1 : 0,
+            ["batch"] = Math.Max(1, count),
+            ["max_bytes"] = PageBytes,
+        };
+        List<ReceivedMessage> answers = [];
+        var end = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request, answer =>
+        {
+            answers.Add(answer);
+            return HeaderBlock.HasStatus(answer.Headers);
+        });
+        if (HasStatus(end, "404"u8))
+        {
+            return new ScanPage([], 0);
+        }
+
+        // Each answer names the message before it, which shows those that a broken connection has lost.
+        var messages = answers.SkipLast(1).Select(Open).ToArray();
+        var named = answers.Select(static answer => ReadNumber(answer, "Nats-Last-Sequence"u8));
+        return HasStatus(end, "204"u8) && named.SequenceEqual(messages.Select(static message => message.Sequence).Prepend(0UL))
+            ? new ScanPage(messages, ReadNumber(end, "Nats-Num-Pending"u8))
+            : throw Unreadable();
+    }
+
+    public override async Task<StreamExcerpt> FollowAsync(ulong after)
+    {
+        var noticed = hub.Noticed;
+        try
+        {
+            if (await ScanAsync([], after, PageLength) is { Messages: [.., var last] } page)
+            {
+                return new StreamExcerpt(page.Messages, last.Sequence, page.PendingCount);
+            }
+        }
+        catch (MqttException) when (!IsGone)
+        {
+            // The devices that wait for messages stay connected while the hub is away.
+        }
+
+        await noticed.WaitAsync(PollInterval, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return new StreamExcerpt([], after, PendingCount: 0);
+    }
+
+    public override async Task<StreamStats> InspectAsync(StreamQuestion question)
+    {
+        var (knownEnd, subjects) = (Volatile.Read(ref _knownEnd), new SortedDictionary<string, long>(StringComparer.Ordinal));
+        JsonNode info;
+        int offset;
+        do
+        {
+            offset = subjects.Count;
+            var request = question.SubjectFilter is { } filter ? new JsonObject { ["subjects_filter"] = _prefix + filter, ["offset"] = offset } : [];
+            info = await AskAsync("INFO", request);
+            foreach (var (subject, count) in info["state"]!["subjects"]?.AsObject() ?? [])
+            {
+                subjects[subject[_prefix.Length..]] = (long)count!;
+            }
+        }
+        while (subjects.Count > offset && subjects.Count < (int?)info["total"]);
+
+        var (state, found) = (info["state"]!, subjects.Where(one => string.CompareOrdinal(one.Key, question.Behind) > 0).ToList());
+        Volatile.Write(ref _knownEnd, (ulong)state["last_seq"]!);
+        IsGone |= CreatedOf(info) != Settings.Created || (ulong)state["last_seq"]! < knownEnd;
+        return IsGone ? throw Gone() : new StreamStats
+        {
+            Messages = (long)state["messages"]!,
+            Bytes = (ulong)state["bytes"]!,
+            FirstSequence = (ulong)state["first_seq"]!,
+            LastSequence = (ulong)state["last_seq"]!,
+            Subjects = found.Take(question.Limit > 0 ? question.Limit : found.Count).ToDictionary(StringComparer.Ordinal),
+            FoundSubjectCount = found.Count,
+        };
+    }
+
+    public override Task PurgeAsync(StreamPurge purge) => AskAsync("PURGE", new() { ["filter"] = _prefix + (purge.Subject ?? ">"), ["seq"] = purge.Before });
+
+    protected override async Task<(ulong Sequence, PublishVerdict? Verdict)> StoreAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id)
+    {
+        const string Other = "Nats-Expected-Last-Subject-Sequence-Subject";
+        var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
+        headers = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
+        var bytes = headers.Length + payload.Length;
+        try
+        {
+            if (Interlocked.Add(ref _openBytes, bytes) - bytes > MaxOpenBytes || bytes > maxPayloadBytes)
+            {
+                return (0, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: bytes > maxPayloadBytes ? TooLarge : PublishBacklog.IsFull));
+            }
+
+            var ack = await hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], headers, payload);
+            if (ack["error"] is { } error)
+            {
+                return (0, VerdictOf(error));
+            }
+
+            if (IsFollowed)
+            {
+                hub.Notify();
+            }
+
+            return (string?)ack["stream"] == Settings.Name ? ((ulong)ack["seq"]!, null) : throw hub.Failure($"has not answered for {Settings.Name}");
+        }
+        finally
+        {
+            Interlocked.Add(ref _openBytes, -bytes);
+        }
+    }
+
+    private static bool HasStatus(ReceivedMessage answer, ReadOnlySpan<byte> code) => answer.Headers.AsSpan("NATS/1.0 ".Length).StartsWith(code);
+
+    private static ulong ReadNumber(ReceivedMessage answer, ReadOnlySpan<byte> header) =>
+        ulong.TryParse(HeaderBlock.Find(answer.Headers, header), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    /// <summary>The reasons that make a difference here: a failed expectation, and a lack of room.</summary>
+    private static PublishVerdict VerdictOf(JsonNode error)
+    {
+        var (code, text) = ((int?)error["err_code"], (string?)error["description"] ?? "");
+        var isFull = Array.Exists(
+            [PublishRefusal.TooManyMessages, PublishRefusal.TooManyBytes, PublishRefusal.AccountFull],
+            reason => PubAck.ErrorOf(new(Place: 0, reason)).Description == text);
+        return code == ApiErrors.StreamWrongLastSequence(0).ErrorCode ? new(Place: 0, PublishRefusal.WrongLastSequence)
+            : new(Place: 0, isFull || code == ApiErrors.InsufficientResources.ErrorCode ? PublishRefusal.AccountFull : PublishRefusal.Other, Detail: text);
+    }
+
+    private async Task AnswerAsync(StreamingConnection sender, int ticket, Task<(ulong Sequence, PublishVerdict? Verdict)> storing)
+    {
+        await ((Task)storing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var refusal = storing.Exception is { } failure
+            ? new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: failure.GetBaseException().Message) { IsInDoubt = true }
+            : (await storing).Verdict;
+        if (refusal is { } verdict)
+        {
+            services.Backlog.CountRefused(new ChannelName(Settings.Name), 1, PubAck.ErrorOf(verdict).Description);
+            sender.Refusals?.Add(new(ticket, verdict) { IsFinal = verdict is { Reason: PublishRefusal.WrongLastSequence } or { Detail: TooLarge } });
+        }
+
+        sender.OnPublishesCompleted(1);
+    }
+
+    private async Task<JsonNode> AskAsync(string verb, JsonObject request)
+    {
+        var answer = await hub.AskAsync($"STREAM.{verb}.{Settings.Name}", request);
+        IsGone |= ErrorCodeOf(answer) == ApiErrors.StreamNotFound.ErrorCode;
+        return answer["error"] is { } error ? throw hub.Failure($"has refused a request for {Settings.Name}: {error["description"]}") : answer;
+    }
+
+    private StoredMessage Open(ReceivedMessage answer)
+    {
+        var subject = HeaderBlock.Find(answer.Headers, "Nats-Subject"u8)[_prefix.Length..];
+        var time = DateTimeOffset.Parse(HeaderBlock.FindText(answer.Headers, "Nats-Time-Stamp"u8)!, CultureInfo.InvariantCulture);
+        var headers = HeaderBlock.Rewrite(answer.Headers, "", HubHeaders);
+        return new(ReadNumber(answer, "Nats-Sequence"u8), UnixTime.ToNanoseconds(time), Encoding.UTF8.GetString(subject), headers, answer.Payload)
+        {
+            RawSubject = Utf8.IsValid(subject) ? null : subject.ToArray(),
+        };
+    }
+
+    private MqttException Unreadable() => hub.Failure($"cannot read {Settings.Name}; its server must be Bayou 0.5.0 or later");
+}

@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>
+/// Finds and creates the streams of one account of a leaf at its hub. They are the leaf's own, and not those of the hub's devices: a sweeper sees only the
+/// servers of its cluster, and would end the sessions of all others. Any thread.
+/// </summary>
+internal sealed class StreamsAtHub(Account account, CurrentSettings settings, StreamServices services) : IDisposable
+{
+    private const int UsualReplicas = 3;
+
+    private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, services.Time);
+    private readonly string _leaf = Uri.EscapeDataString(settings.Options.MqttSite!).Replace(".", "%2E", StringComparison.Ordinal);
+    private volatile HubStream[] _streams = [];
+
+    /// <summary>Whether the hub has said which streams it has.</summary>
+    public bool HasAnswered { get; private set; }
+
+    /// <summary>Null until all are known, and once one is gone.</summary>
+    public MqttStreams? Current => _streams is [{ IsGone: false } sessions, { IsGone: false } log, { IsGone: false } retained]
+        ? new(sessions.Settings, log.Settings, retained.Settings)
+        : null;
+
+    public MqttStream Open(StreamSettings stream) => Array.Find(_streams, one => one.Settings.Name == stream.Name)!;
+
+    /// <summary>Asks the hub for the streams, and creates those that are missing if that is wanted.</summary>
+    public async Task LookUpAsync(bool creates = false)
+    {
+        if (Current is not null)
+        {
+            return;
+        }
+
+        var found = await Task.WhenAll(
+            FindAsync("sessions", creates, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
+            FindAsync("log", creates, new() { ["duplicate_window"] = MqttStreams.DuplicateWindow.Ticks * TimeSpan.NanosecondsPerTick }),
+            FindAsync("rmsgs", creates, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }));
+
+        if (found[0] is { } sessions)
+        {
+            // A server that does not know the filters of a scan refuses this one, which selects by nothing else.
+            await sessions.ScanAsync(["none"], after: 0, count: 1);
+        }
+
+        HasAnswered = true;
+        if (Current is null && Array.TrueForAll(found, static stream => stream is not null))
+        {
+            _streams = found!;
+        }
+    }
+
+    public void Dispose() => _hub.Dispose();
+
+    private async Task<HubStream?> FindAsync(string kind, bool creates, JsonObject config)
+    {
+        var (name, subject) = ($"$MQTT_{kind}_{_leaf}", $"$MQTT.at.{_leaf}.{kind}.>");
+        var info = await _hub.AskAsync($"STREAM.INFO.{name}", []);
+        if (HubStream.ErrorCodeOf(info) == ApiErrors.StreamNotFound.ErrorCode)
+        {
+            if (!creates)
+            {
+                return null;
+            }
+
+            var replicas = settings.Options.Mqtt.StreamReplicas;
+            (config["name"], config["subjects"], config["allow_direct"]) = (name, new JsonArray(JsonValue.Create(subject)), true);
+            config["num_replicas"] = replicas > 0 ? replicas : UsualReplicas;
+            info = await _hub.AskAsync($"STREAM.CREATE.{name}", config);
+            if (replicas == 0 && HubStream.ErrorCodeOf(info) == ApiErrors.StreamReplicasNotSupported.ErrorCode)
+            {
+                config["num_replicas"] = 1;
+                info = await _hub.AskAsync($"STREAM.CREATE.{name}", config);
+            }
+        }
+
+        if (info["error"] is { } error)
+        {
+            throw _hub.Failure($"has refused the stream {name}: {error["description"]}");
+        }
+
+        var stream = new StreamSettings { Name = name, Subjects = [subject], Created = HubStream.CreatedOf(info), AllowsTtl = true, MaxMessagesPerSubject = 1 };
+        return new HubStream(stream, _hub, settings.Options.MaxPayloadBytes, services) { IsFollowed = kind == "log" };
+    }
+}
