@@ -555,7 +555,11 @@ internal sealed partial class ChannelConsumers(
                 restarts |= delivery.HadLeftJobs;
             }
 
-            await delivery.LogSettingsAsync(settings);
+            if (await NumberOfAsync(settings.Name) is { } number)
+            {
+                await delivery.LogSettingsAsync(number, settings);
+            }
+
             if (hasOtherFilter && !restarts)
             {
                 delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));

@@ -70,7 +70,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
                     {
                         outcome.Gone.Add(letter.Sequence);
                     }
-                    else if (Add(builder, target!, consumer, letter, original, $"{origin}.{letter.Sequence}") is { } refusal)
+                    else if (Add(builder, target!, consumer, letter, original, origin) is { } refusal)
                     {
                         outcome.Refuse(letter.Sequence, refusal);
                     }
@@ -192,8 +192,10 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         return newest > 0 && !(reader.TryRead(newest, out var message) && DeadLetterHeaders.IsResent(message));
     }
 
-    private string? Add(RecordBatchBuilder builder, StreamSettings target, ConsumerSettings consumer, DeadLetter letter, in Record original, string id)
+    private string? Add(RecordBatchBuilder builder, StreamSettings target, ConsumerSettings consumer, DeadLetter letter, in Record original, string origin)
     {
+        // The time tells apart two streams that had the same group, one before a restore into a new store and one after it.
+        var id = string.Create(CultureInfo.InvariantCulture, $"{origin}.{original.Timestamp}.{letter.Sequence}");
         var headers = new DeadLetterHeaders(
                 ChannelKey.Parse(consumer.Stream).Name, consumer.Name, letter.Sequence, original.Timestamp, letter.Deliveries, letter.IsTerminated,
                 letter.Reason)

@@ -210,11 +210,13 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return Progress is not { } progress || await progress.ReportAsync() ? null : throw ProposalQueue.NotLeader(leader: null);
     });
 
-    /// <summary>Writes changed settings into the log, unless the consumer is volatile. They take effect when the delivery resumes with them.</summary>
-    public Task LogSettingsAsync(ConsumerSettings settings) => Executor.RunAsync(async () =>
+    /// <summary>Writes changed settings into the log. They take effect when the delivery resumes with them.</summary>
+    /// <param name="number">The consumer's number in the log, which a volatile one may have got since it began.</param>
+    /// <param name="settings">The new settings.</param>
+    public Task LogSettingsAsync(ulong number, ConsumerSettings settings) => Executor.RunAsync(async () =>
     {
         _loggedSettings = settings;
-        await LogRecordAsync();
+        await LogRecordAsync(number);
         return true;
     });
 
@@ -314,10 +316,10 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             await RemoveJobs([.. unsure]);
         }
 
-        if (hasLongerWait)
+        if (hasLongerWait && _number is { } number)
         {
             RequireRunning();
-            await LogRecordAsync();
+            await LogRecordAsync(number);
         }
 
         if (isConfirmed && Progress is { } progress && !await progress.ReportAsync())
@@ -394,9 +396,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             // Messages that a reset skips in a work queue must stay, as must all before a future start sequence. This order of the entries ensures that even if
             // the leader is lost between them.
             var keepsSkipped = Channel.Stream?.Retention == StreamRetention.WorkQueue || after > Channel.LastSequence;
-            await MarkPassedAsync(keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
+            await MarkPassedAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
-            await MarkPassedAsync(Math.Min(PassedTo, after));
+            await MarkPassedAsync(number, Math.Min(PassedTo, after));
             RequireRunning();
         }
 
@@ -458,24 +460,21 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    private async Task MarkPassedAsync(ulong passedTo)
+    private async Task MarkPassedAsync(ulong number, ulong passedTo)
     {
         if (passedTo != PassedTo)
         {
             PassedTo = passedTo;
-            await LogRecordAsync();
+            await LogRecordAsync(number);
         }
     }
 
     /// <summary>Replaces the consumer's record in the log. On the executor, so that no record with earlier settings can follow a later one.</summary>
-    private async Task LogRecordAsync()
+    private async Task LogRecordAsync(ulong number)
     {
-        if (_number is { } number)
-        {
-            var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo);
-            Jobs?.SaveUnsure(Settings.Name, record);
-            await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
-        }
+        var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo);
+        Jobs?.SaveUnsure(Settings.Name, record);
+        await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
     }
 
     private ConsumerStats Inspect()

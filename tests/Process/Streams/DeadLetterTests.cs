@@ -69,13 +69,13 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
 
     [Fact]
     [Trait("Stage", "extended")]
-    public async Task Publisher_cannot_take_the_id_of_a_letter_in_advance()
+    public async Task Id_of_a_letter_and_the_same_id_of_a_publisher_are_no_duplicates()
     {
         await using var client = await BeginAsync();
         await FailAsync(client, "a");
         var id = (await client.ReadAsync(Letters))[0].Headers.Split("\r\n").Single(static line => line.StartsWith("Nats-Msg-Id", StringComparison.Ordinal));
         Assert.EndsWith(".1", id, StringComparison.Ordinal);
-        await client.PublishAsync($"{Letters}.own", "own", $"NATS/1.0\r\n{id[..^1]}2\r\n\r\n");
+        await client.PublishAsync($"{Letters}.own", "own", $"NATS/1.0\r\n{id}\r\n\r\n");
 
         await FailAsync(client, "b");
 

@@ -338,6 +338,20 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal(10_000UL, (await fixture.Inboxes[reader.Address].ReceiveAsync(2))[1].Sequence);
     }
 
+    [Fact]
+    public async Task VolatileConsumerThatTheLogHas_KeepsAChangeUnderANewLeader()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync([.. Enumerable.Repeat("s.1", 10_000)]);
+        var reader = Puller with { Address = "to.reader", Acks = ConsumerAcks.None, IsVolatile = true };
+        fixture.Inboxes[reader.Address].Rest = 1;
+        await fixture.CreateAsync(reader);
+        await fixture.LogHasConsumerAsync();
+        await fixture.Consumers.PutAsync(reader with { Filters = ["s.2"], Config = [1] }, ConsumerIntent.Update);
+        fixture.Lead();
+        Assert.Equal(["s.2"], (await fixture.Consumers.FindAsync(reader.Name))!.Settings.Filters);
+    }
+
     /// <summary>If the sequence numbers started over, a client that had been disconnected would conclude that messages were lost.</summary>
     [Fact]
     public async Task Heartbeats_KeepTheirSequenceNumbers_AfterALeaderChange()

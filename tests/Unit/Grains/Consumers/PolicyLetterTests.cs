@@ -34,6 +34,25 @@ public sealed class PolicyLetterTests
         Assert.Equal(deliveries, (await consumer.InspectAsync()).DeliveryCount);
     }
 
+    /// <summary>A restore into a new store numbers the groups again, while the stream for letters remembers the ids from before.</summary>
+    [Fact]
+    public async Task LettersOfTwoStreamsWithTheSameNumbers_AreNoDuplicates()
+    {
+        await using var before = await ConsumerFixture.StartAsync();
+        await using var after = await ConsumerFixture.StartAsync();
+        var dead = await before.CreateDeadAsync();
+        Assert.Equal(before.Channel.Group, after.Channel.Group);
+        foreach (var fixture in (ConsumerFixture[])[before, after])
+        {
+            await fixture.PublishAsync("s.a");
+            await fixture.CreateAsync(ByPolicy);
+            await new ConsumerDeadLetters(fixture.Channel, before, before.Host.Registry.Streams.Find)
+                .StoreAsync(ByPolicy, [new DeadLetter(1, Deliveries: 1, IsTerminated: true, Reason: null)]);
+        }
+
+        Assert.Equal(2UL, await dead.QueryAsync(static machine => machine.LastSequence));
+    }
+
     [Fact]
     public async Task RefusedLetter_HoldsUpNoKey_AlsoUnderANewLeader()
     {
