@@ -51,27 +51,27 @@ internal static class StreamExcerpts
     }
 
     /// <summary>
-    /// Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages. A restored mirror that is
-    /// still behind that stream cannot tell yet. It waits for its next message, at most <paramref name="wait"/>, and answers with nothing.
+    /// Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages. Null from a restored mirror
+    /// that is still behind that stream, and so cannot tell yet.
     /// </summary>
-    public static async Task<StreamExcerpt> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after, TimeSpan wait)
+    public static async Task<StreamExcerpt?> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after)
     {
-        var (restored, mirror) = await channel.QueryAsync(
-            static machine => (RestoreMark.Read(machine.Sources), CopyMarks.Read(machine.Sources, OriginGroups.MirrorKey)));
+        // Read first: the mirror notes another origin before it stores a message of that.
+        var last = channel.LastSequence;
+        var (restored, mirrored) = await channel.QueryAsync(
+            static machine => (RestoreMark.Read(machine.Sources), CopyMarks.Read(machine.Sources, OriginGroups.MirrorKey).Origin.Group));
         var isRestored = restored.Group == origin.Group && report.Origin != default;
 
-        // Behind its backup, a mirror gets the messages again that it had. Where its origin may have been restored too, only their times show which those are.
-        var getsSameMessages = isRestored && channel.Stream?.Mirror is not null && report.Origin.Created == origin.Created && mirror.From <= restored.Last
-            && (report.LastTimestamp > 0 || (restored.Mirrored != 0 && restored.Mirrored == mirror.Origin.Group));
-        var last = channel.LastSequence;
-        var common = Math.Min(after, isRestored && !getsSameMessages ? restored.Last : last);
-        common = report.LastTimestamp > 0 ? Math.Min(common, FindBefore(channel, report.LastTimestamp + 1)) : common;
-        if (getsSameMessages && common == last && last < after)
+        // Behind its backup, a mirror that follows the same origin gets the messages again that it had.
+        var getsSameMessages = isRestored && channel.Stream?.Mirror is not null && report.Origin.Created == origin.Created
+            && mirrored != 0 && mirrored == restored.Mirrored;
+        if (getsSameMessages && last < after)
         {
-            await channel.WaitForMessageAsync(last, wait);
-            return new StreamExcerpt([], after, 0);
+            return null;
         }
 
+        var common = Math.Min(after, isRestored && !getsSameMessages ? restored.Last : channel.LastSequence);
+        common = report.LastTimestamp > 0 ? Math.Min(common, FindBefore(channel, report.LastTimestamp + 1)) : common;
         return new StreamExcerpt([], common, channel.CountAfter(common)) { Origin = origin, IsRestored = isRestored };
     }
 

@@ -55,7 +55,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var after = request.Since == 0 ? request.After : StreamExcerpts.FindBefore(channel, request.Since);
         if (request.Report is { } report && report.Origin != origin)
         {
-            return await StreamExcerpts.IntroduceAsync(channel, origin, report, after, WatchTime);
+            return await StreamExcerpts.IntroduceAsync(channel, origin, report, after);
         }
 
         if (request.Copier.Length > 0 || request.Consumer is not null)

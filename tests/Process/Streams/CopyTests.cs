@@ -152,24 +152,22 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
         await client.ExpectAsync(_copy, "d e f");
     }
 
-    /// <summary>The mirror between them is restored from an older backup, and the source has no message left that shows a time.</summary>
+    /// <summary>The mirror between them is restored from an older backup, and a source that reads it directly has no message left that shows a time.</summary>
     [Theory]
-    [InlineData("stays")]
-    [InlineData("is purged")]
-    [InlineData("is restored too")]
-    public async Task SourceThatIsAheadOfARestoredMirror_GetsJustTheNewMessages(string origin)
+    [InlineData("stays", false)]
+    [InlineData("is purged", false)]
+    [InlineData("is restored too", false)]
+    [InlineData("is restored too", true)]
+    public async Task SourceThatIsAheadOfARestoredMirror_GetsJustTheNewMessages(string origin, bool byConsumer)
     {
         await using var client = await FillAsync("", "a");
-        var mirror = $"M{_copy}";
-        var source = $$"""  "sources":[{"name":"{{mirror}}"}],""";
-        await client.PutCopyAsync(mirror, Mirror);
-        await client.ExpectAsync(mirror, "a");
+        var (mirror, source) = await MirrorAsync(client, byConsumer);
         var (restoreOriginAsync, restoreMirrorAsync) = (await client.SaveAsync(_origin), await client.SaveAsync(mirror));
         await PublishAsync(client, "b", "c");
         await client.PutCopyAsync(_copy, source);
         await client.ExpectAsync(_copy, "a b c");
         await client.PutCopyAsync(_copy, "", "UPDATE");
-        await client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_copy}");
+        await (byConsumer ? Task.CompletedTask : client.Connection.AskJetStreamAsync($"STREAM.PURGE.{_copy}"));
 
         await (origin switch
         {
@@ -178,12 +176,13 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
             _ => Task.CompletedTask,
         });
         await restoreMirrorAsync();
-        if (origin == "is purged")
+        if (origin == "is purged" || byConsumer)
         {
             // The source meets the mirror while that is still behind it.
             await client.PutCopyAsync(_copy, source, "UPDATE");
             using var timeout = new CancellationTokenSource(Timeouts.Long);
-            while ((await client.Connection.AskJetStreamAsync($"STREAM.INFO.{_copy}")).GetProperty("sources")[0].GetProperty("active").GetInt64() < 0)
+            while ((await client.Connection.AskJetStreamAsync($"STREAM.INFO.{_copy}")).GetProperty("sources")[0] is var state
+                && state.GetProperty("active").GetInt64() < 0 && !state.TryGetProperty("error", out _))
             {
                 await Task.Delay(20, timeout.Token);
             }
@@ -192,7 +191,31 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
         await PublishAsync(client, "d", "e", "f");
         await client.ExpectAsync(mirror, origin == "stays" ? "a b c d e f" : "a d e f");
         await client.PutCopyAsync(_copy, source, "UPDATE");
-        await client.ExpectAsync(_copy, "d e f");
+        await client.ExpectAsync(_copy, byConsumer ? "a b c d e f" : "d e f");
+    }
+
+    /// <summary>The source copies its last messages after the new ones were published, so its time does not tell the two apart.</summary>
+    [Fact]
+    public async Task LaggingSourceOfARestoredMirror_GetsTheNewMessagesOfARestoredOrigin()
+    {
+        await using var client = await FillAsync("", "a");
+        var (mirror, source) = await MirrorAsync(client, withConsumer: false);
+        var (restoreOriginAsync, restoreMirrorAsync) = (await client.SaveAsync(_origin), await client.SaveAsync(mirror));
+        await PublishAsync(client, "b", "c");
+        await client.ExpectAsync(mirror, "a b c");
+        await restoreOriginAsync();
+        await PublishAsync(client, "d", "e");
+        await client.ExpectAsync(mirror, "a b c d e");
+        await client.Connection.AskJetStreamAsync($"STREAM.MSG.DELETE.{mirror}", """{"seq":5,"no_erase":true}""");
+        await client.Connection.AskJetStreamAsync($"STREAM.MSG.DELETE.{mirror}", """{"seq":4,"no_erase":true}""");
+        await client.PutCopyAsync(_copy, source);
+        await client.ExpectAsync(_copy, "a b c");
+        await client.PutCopyAsync(_copy, "", "UPDATE");
+
+        await restoreMirrorAsync();
+        await client.ExpectAsync(mirror, "a d e");
+        await client.PutCopyAsync(_copy, source, "UPDATE");
+        await client.ExpectAsync(_copy, "a b c d e");
     }
 
     [Fact]
@@ -302,6 +325,16 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
     }
 
     /// <summary>Creates the origin, with a message for each word.</summary>
+    /// <summary>Makes a mirror of the origin, and returns its name and the settings of a stream that has it as its source.</summary>
+    private async Task<(string Name, string Source)> MirrorAsync(StreamClient client, bool withConsumer)
+    {
+        var (name, consumer) = ($"M{_copy}", withConsumer ? ""","consumer":{"name":"c","deliver_subject":"unused"}""" : "");
+        await client.PutCopyAsync(name, Mirror);
+        await client.ExpectAsync(name, "a");
+        await (withConsumer ? client.PutCopierAsync(name) : Task.CompletedTask);
+        return (name, $$"""  "sources":[{"name":"{{name}}"{{consumer}} }],""");
+    }
+
     private async Task<StreamClient> FillAsync(string settings, params string[] words)
     {
         var client = await StreamClient.ConnectAsync(await running.GetAsync());

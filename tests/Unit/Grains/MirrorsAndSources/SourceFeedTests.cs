@@ -52,7 +52,7 @@ public sealed class SourceFeedTests
             var incarnation = new StreamIncarnation(group, Created: 1);
             await RunFeedAsync(fixture, async request =>
                 request.Report is { } report && report.Origin != incarnation
-                    ? await StreamExcerpts.IntroduceAsync(origin.Channel, incarnation, report, request.After, wait: default)
+                    ? (await StreamExcerpts.IntroduceAsync(origin.Channel, incarnation, report, request.After))!
                 : request.After < origin.Channel.LastSequence ? StreamExcerpts.Read(origin.Channel, request.After, []) with { Origin = incarnation }
                 : throw new InvalidDataException("There is nothing more."));
             Assert.Equal(group, await fixture.Channel.QueryAsync(static machine => machine.LastSequence));
