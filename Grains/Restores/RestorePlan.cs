@@ -1,9 +1,9 @@
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Grains.Restores;
 

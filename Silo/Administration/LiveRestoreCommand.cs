@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Bayou.Grains.Backups;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Restores;
-using Bayou.Grains.Shared.Limits;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
 

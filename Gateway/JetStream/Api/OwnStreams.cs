@@ -4,7 +4,6 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
-using Bayou.Grains.Shared.Limits;
 using Bayou.Records;
 using Bayou.Records.Jobs;
 using Bayou.Records.Retries;

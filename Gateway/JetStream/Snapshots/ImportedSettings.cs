@@ -94,7 +94,7 @@ public static class ImportedSettings
     /// <summary>The stream of retained messages stays in use, so it gets the settings with which Bayou would have created it.</summary>
     private static StreamConfig AdaptToMqtt(string name, StreamConfig config) => name switch
     {
-        "$MQTT_rmsgs" => config with { AllowDirect = true, AllowTtl = true },
+        ServerStreams.MqttRetained => config with { AllowDirect = true, AllowTtl = true },
         "$MQTT_sess" => config with { Description = FormerSessions },
         _ => config,
     };

@@ -3,7 +3,6 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Shared.Limits;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
 

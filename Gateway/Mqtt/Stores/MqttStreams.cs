@@ -3,25 +3,20 @@ using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Grains.Interfaces.Streams;
+using static Bayou.Grains.Interfaces.Streams.ServerStreams;
 
 namespace Bayou.Gateway.Mqtt.Stores;
 
 /// <summary>The three streams of an account.</summary>
 internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, StreamSettings Retained)
 {
-    private const string SessionsName = "$MQTT_sessions";
-    private const string LogName = "$MQTT_log";
-
-    /// <summary>Has the name and subjects of nats-server's stream, so that a store that was taken over needs no conversion.</summary>
-    private const string RetainedName = "$MQTT_rmsgs";
-
     /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
     public static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
     /// <summary>The streams, if this server knows them all and none is still being restored.</summary>
     public static MqttStreams? Find(JetStreamApi api) =>
-        api.Streams.Account is var account && account.FindInCatalog(LogName) is { } log && account.FindInCatalog(SessionsName) is { } sessions
-        && account.FindInCatalog(RetainedName) is { } retained
+        api.Streams.Account is var account && account.FindInCatalog(MqttLog) is { } log && account.FindInCatalog(MqttSessions) is { } sessions
+        && account.FindInCatalog(MqttRetained) is { } retained
         && log.Allows(StreamUse.Read) && sessions.Allows(StreamUse.Read) && retained.Allows(StreamUse.Read)
             ? new(sessions, log, retained)
             : null;
@@ -33,7 +28,7 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     public static async Task<MqttStreams> CreateAsync(JetStreamApi api, int replicas)
     {
         // Checked before any is created: an empty stream would stand in the way of the rest of the restore.
-        foreach (var name in (string[])[SessionsName, LogName, RetainedName])
+        foreach (var name in (string[])[MqttSessions, MqttLog, MqttRetained])
         {
             if (await api.Streams.FindAsync(name) is { } stream && !stream.Allows(StreamUse.Read))
             {
@@ -44,9 +39,9 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
         replicas = OwnStreams.ReplicasFor(replicas, api.Streams.Account.ServerCount);
         var window = api.Streams.Limits.DuplicateWindow is { Ticks: > 0 } limit && limit < DuplicateWindow ? limit : DuplicateWindow;
         var streams = await Task.WhenAll(
-            CreateAsync(SessionsName, "$MQTT.sessions", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
-            CreateAsync(LogName, "$MQTT.log", new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick }),
-            CreateAsync(RetainedName, "$MQTT.rmsgs.>", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true }));
+            CreateAsync(MqttSessions, MqttSessionsSubject, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
+            CreateAsync(MqttLog, "$MQTT.log", new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick }),
+            CreateAsync(MqttRetained, "$MQTT.rmsgs.>", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true }));
         return new(streams[0], streams[1], streams[2]);
 
         async Task<StreamSettings> CreateAsync(string name, string subject, JsonObject config)

@@ -1,0 +1,25 @@
+using Bayou.Grains.Interfaces.Identity;
+
+namespace Bayou.Grains.Interfaces.Streams;
+
+/// <summary>The names of the streams that the server makes for itself. A name that is asked about may have an account.</summary>
+public static class ServerStreams
+{
+    public const string MqttSessions = "$MQTT_sessions";
+    public const string MqttLog = "$MQTT_log";
+
+    /// <summary>Has the name and subjects of nats-server's stream, so that a store that was taken over needs no conversion.</summary>
+    public const string MqttRetained = "$MQTT_rmsgs";
+
+    /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
+    public const string MqttSessionsSubject = "$MQTT.sessions";
+
+    public static bool IsOwn(string stream) => ChannelKey.Parse(stream).Name.StartsWith('$');
+
+    /// <summary>Whether it has sessions, messages or retained values of MQTT: one of Bayou's three, or one that a takeover has brought.</summary>
+    public static bool IsOfMqtt(string stream) => ChannelKey.Parse(stream).Name.StartsWith("$MQTT_", StringComparison.Ordinal);
+
+    /// <summary>Whether it is the stream of MQTT's sessions, and no client can have put a session into it.</summary>
+    public static bool HoldsSessions(StreamSettings stream) =>
+        ChannelKey.Parse(stream.Name).Name == MqttSessions && stream is { Subjects: [MqttSessionsSubject], Transform: null, Sources: [] };
+}
