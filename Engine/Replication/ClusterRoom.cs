@@ -8,24 +8,31 @@ namespace Bayou.Replication;
 /// The bytes that the limits of each silo leave for streams. A follower has to apply what is in the log, so its heartbeats tell its room to the leaders, which
 /// refuse in its place. Any thread.
 /// </summary>
-internal sealed class ClusterRoom(PeerLiveness liveness)
+/// <remarks>
+/// A silo tells another one the room for all streams that the two have in common, and that one subtracts its own count of them. So what the first has yet
+/// to store counts at once, also while it lags or is down.
+/// </remarks>
+internal sealed class ClusterRoom
 {
     private readonly ConcurrentDictionary<SiloNumber, (long File, long Memory)> _heard = new();
 
     /// <summary>This silo's room for streams with memory storage, or for the others; null where it has no limit.</summary>
     public Func<bool, long?> Own { get; set; } = static _ => null;
 
-    /// <summary>Adds this silo's room to a heartbeat.</summary>
-    public Heartbeat AddTo(Heartbeat heartbeat)
+    /// <summary>The bytes that this silo has of the streams of one kind that have a replica on another silo too.</summary>
+    public Func<SiloNumber, bool, long> Shared { get; set; } = static (_, _) => 0;
+
+    /// <summary>Adds this silo's room to a heartbeat for another one.</summary>
+    public Heartbeat AddTo(SiloNumber receiver, Heartbeat heartbeat)
     {
         if (Own(false) is { } file)
         {
-            heartbeat.FileRoom = file;
+            heartbeat.FileRoom = file + Shared(receiver, false);
         }
 
         if (Own(true) is { } memory)
         {
-            heartbeat.MemoryRoom = memory;
+            heartbeat.MemoryRoom = memory + Shared(receiver, true);
         }
 
         return heartbeat;
@@ -40,13 +47,13 @@ internal sealed class ClusterRoom(PeerLiveness liveness)
         }
     }
 
-    /// <summary>Whether the other silos with these replicas have room for more bytes. One that is down does not count: its word is out of date.</summary>
+    /// <summary>Whether the other silos with these replicas have room for more bytes.</summary>
     public bool Fits(IReadOnlyList<ulong> replicas, bool isInMemory, long bytes)
     {
         for (var i = 0; i < replicas.Count; i++)
         {
             var silo = new ReplicaId(replicas[i]).Silo;
-            if (_heard.TryGetValue(silo, out var room) && bytes > (isInMemory ? room.Memory : room.File) && liveness.IsAlive(silo))
+            if (_heard.TryGetValue(silo, out var room) && Shared(silo, isInMemory) + bytes > (isInMemory ? room.Memory : room.File))
             {
                 return false;
             }

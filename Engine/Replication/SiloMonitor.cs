@@ -116,7 +116,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         var current = services.Peers.Current;
         foreach (var silo in current.Silos.Keys.Where(silo => silo != current.Own).Order())
         {
-            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, services.Room.AddTo(new Heartbeat
+            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, services.Room.AddTo(silo, new Heartbeat
             {
                 WallClock = WallClock,
                 Led = (uint)services.Led.Value,

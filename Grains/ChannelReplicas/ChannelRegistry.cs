@@ -307,6 +307,7 @@ internal sealed class ChannelRegistry(
     {
         if (placement.Stream is { } stream && Find(placement.Group) is { } channel)
         {
+            channel.Room.ShareWith(OthersOf(placement, channel.Replica.Id));
             channel.Replica.Guard(stream, channel.Follow);
             TellCopiers(channel);
         }
@@ -367,6 +368,7 @@ internal sealed class ChannelRegistry(
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;
         if (placement.Stream is { } stream)
         {
+            channel.Room.ShareWith(OthersOf(placement, id));
             channel.Follow(stream);
             TellCopiers(channel);
         }
@@ -415,6 +417,9 @@ internal sealed class ChannelRegistry(
             _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         }
     }
+
+    private static IEnumerable<SiloNumber> OthersOf(ChannelPlacement placement, ReplicaId own) =>
+        placement.Replicas.Select(static replica => new ReplicaId(replica).Silo).Where(silo => silo != own.Silo).Distinct();
 
     /// <summary>The replica id under which a group was stored; null if the store holds nothing for it.</summary>
     public static ReplicaId? IdOf(RecoveredGroup? recovered)

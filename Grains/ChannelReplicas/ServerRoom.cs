@@ -1,7 +1,8 @@
-using Bayou.Grains.Interfaces.Identity;
+using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
+using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.ChannelReplicas;
 
@@ -14,21 +15,21 @@ public delegate long? StreamByteLimit(bool isInMemory);
 /// </summary>
 internal sealed class ServerRoom
 {
-    private const string MqttSessions = "$MQTT_sessions";
-
-    /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
-    private const string MqttSessionsSubject = "$MQTT.sessions";
-
     /// <summary>Bytes by which new sessions of MQTT may grow their stream while there is no room, so that devices can still connect.</summary>
     private const long SessionReserveBytes = 1 << 20;
 
-    private long _fileBytes;
-    private long _memoryBytes;
+    private readonly Tally _all = new();
+
+    /// <summary>The streams that have a replica on a silo too.</summary>
+    private readonly ConcurrentDictionary<SiloNumber, Tally> _shared = new();
 
     public StreamByteLimit Limit { get; set; } = static _ => null;
 
     /// <summary>The bytes that the streams of one kind take now.</summary>
-    public long TakenBytes(bool isInMemory) => Interlocked.Read(ref BytesOf(isInMemory));
+    public long TakenBytes(bool isInMemory) => _all.Read(isInMemory);
+
+    /// <summary>The part of them that is in streams with a replica on another silo.</summary>
+    public long SharedBytes(SiloNumber other, bool isInMemory) => _shared.TryGetValue(other, out var tally) ? tally.Read(isInMemory) : 0;
 
     /// <summary>
     /// The bytes that are left for one kind; null without a limit. A limit of 0 only keeps new streams away: placement may put a stream on such a server all
@@ -36,11 +37,10 @@ internal sealed class ServerRoom
     /// </summary>
     public long? LeftBytes(bool isInMemory) => Limit(isInMemory) is > 0 and var limit ? limit - TakenBytes(isInMemory) : null;
 
-    private ref long BytesOf(bool isInMemory) => ref isInMemory ? ref _memoryBytes : ref _fileBytes;
-
     /// <summary>The part of the room that one replica takes. On the replica's worker.</summary>
     public sealed class Share(ServerRoom room)
     {
+        private Tally[] _tallies = [room._all];
         private StreamSettings? _stream;
         private bool _isInMemory;
         private bool _holdsSessions;
@@ -58,8 +58,17 @@ internal sealed class ServerRoom
         {
             Set(0);
             (_stream, _isInMemory) = (stream, stream.IsInMemory());
-            _holdsSessions = ChannelKey.Parse(stream.Name).Name == MqttSessions && stream is { Subjects: [MqttSessionsSubject], Transform: null, Sources: [] };
+            _holdsSessions = ServerStreams.HoldsSessions(stream);
             Set(bytes);
+        }
+
+        /// <summary>Takes the other silos that have a replica of the stream.</summary>
+        public void ShareWith(IEnumerable<SiloNumber> others)
+        {
+            Tally[] tallies = [room._all, .. others.Select(silo => room._shared.GetOrAdd(silo, static _ => new()))];
+            Add(tallies.Except(_tallies).ToArray(), _bytes);
+            Add(_tallies.Except(tallies).ToArray(), -_bytes);
+            _tallies = tallies;
         }
 
         /// <summary>Notes how many bytes the stream has now.</summary>
@@ -67,7 +76,7 @@ internal sealed class ServerRoom
         {
             if (_stream is not null && !_isReleased && (long)bytes != _bytes)
             {
-                Interlocked.Add(ref room.BytesOf(_isInMemory), (long)bytes - _bytes);
+                Add(_tallies, (long)bytes - _bytes);
                 _bytes = (long)bytes;
             }
         }
@@ -97,6 +106,14 @@ internal sealed class ServerRoom
         /// </summary>
         private bool MakesRoom(StreamSettings stream, long bytes) => !stream.DiscardsNew && _bytes > 0 && _bytes + bytes > stream.MaxBytes;
 
+        private void Add(Tally[] tallies, long bytes)
+        {
+            foreach (var tally in tallies)
+            {
+                tally.Add(_isInMemory, bytes);
+            }
+        }
+
         private bool HasRoom(long bytes) => !(bytes > room.LeftBytes(_isInMemory)) && FitsElsewhere(_isInMemory, bytes);
 
         private bool FitsAsSessions(in RecordBatch batch)
@@ -114,5 +131,15 @@ internal sealed class ServerRoom
 
             return areKnown || _bytes + batch.Bytes.Length <= _bytesWhenFull + SessionReserveBytes;
         }
+    }
+
+    private sealed class Tally
+    {
+        private long _fileBytes;
+        private long _memoryBytes;
+
+        public long Read(bool isInMemory) => Interlocked.Read(ref isInMemory ? ref _memoryBytes : ref _fileBytes);
+
+        public void Add(bool isInMemory, long bytes) => Interlocked.Add(ref isInMemory ? ref _memoryBytes : ref _fileBytes, bytes);
     }
 }

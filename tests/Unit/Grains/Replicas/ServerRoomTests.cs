@@ -10,33 +10,35 @@ public sealed class ServerRoomTests
     private const string Sessions = "$MQTT_sessions";
 
     [Fact]
-    public async Task Leader_RefusesWhileALiveFollowerIsFull()
+    public async Task Leader_RefusesWhileAFollowerIsFull()
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         await cluster.CreateAsync("S");
         await cluster.PublishAsync("S");
         var leader = await cluster.LeaderAsync("S");
         var follower = cluster.Servers.First(server => server != leader);
-        await FillAsync();
+        await LimitAsync(cluster, follower, 1);
+        Assert.Equal(Refusals.ServerFull, (await MemoryCluster.SendAsync(leader["S"])).Error);
         cluster.Limits[follower.Name] = 1 << 30;
         await cluster.PublishAsync("S");
+    }
 
-        await FillAsync();
+    [Fact]
+    public async Task FollowerThatIsDown_MissesNoMoreThanItHasRoomFor()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync("S");
+        await cluster.CreateAsync("T");
+        Assert.True(await IsStoredAsync(cluster, "S", "a", 4000));
+        MemoryCluster.Server[] leaders = [await cluster.LeaderAsync("S"), await cluster.LeaderAsync("T")];
+        var follower = cluster.Servers.Except(leaders).First();
+        await LimitAsync(cluster, follower, 10_000);
         await cluster.EndAsync(isKilled: true, follower);
-        await cluster.PublishAsync("S");
 
-        // The leader notes a heartbeat's clock before its room, so it takes a second one to be sure.
-        async Task FillAsync()
-        {
-            cluster.Limits[follower.Name] = 1;
-            for (var i = 0; i < 2; i++)
-            {
-                var sent = follower.Host.Services.Now;
-                await MemoryCluster.UntilAsync(() => leader.Host.Services.Liveness.EchoFor(follower.Host.Life.Silo) > sent);
-            }
-
-            Assert.Equal(Refusals.ServerFull, (await MemoryCluster.SendAsync(leader["S"])).Error);
-        }
+        Assert.True(await IsStoredAsync(cluster, "T", "a", 4000));
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server.Host.Registry.Room.TakenBytes(isInMemory: false) > 8000));
+        Assert.False(await IsStoredAsync(cluster, "S", "a", 4000));
+        Assert.True(await IsStoredAsync(cluster, "S", "a", 1000));
     }
 
     [Fact]
@@ -69,6 +71,18 @@ public sealed class ServerRoomTests
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 600_000, version: 0));
         Assert.False(await IsStoredAsync(cluster, Sessions, "session.b", 600_000, version: 0));
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 600_000, version: 1));
+    }
+
+    /// <summary>The others note a heartbeat's clock before its room, so it takes a second one to be sure.</summary>
+    private static async Task LimitAsync(MemoryCluster cluster, MemoryCluster.Server limited, long bytes)
+    {
+        cluster.Limits[limited.Name] = bytes;
+        for (var i = 0; i < 2; i++)
+        {
+            var sent = limited.Host.Services.Now;
+            await MemoryCluster.UntilAsync(
+                () => cluster.Servers.All(server => server == limited || server.Host.Services.Liveness.EchoFor(limited.Host.Life.Silo) > sent));
+        }
     }
 
     private static async Task<MemoryCluster> StartAsync(string stream, Func<StreamSettings, StreamSettings> change)
