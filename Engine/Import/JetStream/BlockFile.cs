@@ -8,6 +8,9 @@ namespace Bayou.Import.JetStream;
 /// <summary>A file of records. On the disk it may be compressed as a whole, and then encrypted.</summary>
 internal sealed class BlockFile
 {
+    /// <summary>Ends the name of the index that nats-server 2.9 has beside a block.</summary>
+    public const string IndexExtension = ".idx";
+
     private const string Extension = ".blk";
 
     /// <summary>A block has up to 8 MiB, and one more message of up to 64 MiB.</summary>
@@ -35,12 +38,12 @@ internal sealed class BlockFile
 
     private static ReadOnlySpan<byte> Compressed => "cmp"u8;
 
-    /// <summary>The blocks in a folder, oldest first.</summary>
-    public static List<BlockFile> AllIn(NatsFolder folder, string stream, StoreKeys keys)
+    /// <summary>The blocks in a folder, oldest first. With <see cref="IndexExtension"/>, those that have an index, whether or not they exist.</summary>
+    public static List<BlockFile> AllIn(NatsFolder folder, string stream, StoreKeys keys, string extension = Extension)
     {
         var blocks = folder.Files
-            .Select(static name => name.EndsWith(Extension, StringComparison.Ordinal) && name[0] != '0'
-                && uint.TryParse(name.AsSpan(..^Extension.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0)
+            .Select(name => name.EndsWith(extension, StringComparison.Ordinal) && name[0] != '0'
+                && uint.TryParse(name.AsSpan(..^extension.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0)
             .Where(static number => number > 0)
             .Order()
             .Select(number => new BlockFile(folder, number, stream, keys))
@@ -55,7 +58,7 @@ internal sealed class BlockFile
     public Damage DamageAt(long offset, string reason) => _folder.DamageIn(NameOf(Extension), reason, offset);
 
     /// <summary>Reads the index that nats-server 2.9 has beside the block; null if there is none, or the key does not open it.</summary>
-    public byte[]? ReadIndex() => _folder.Read(NameOf(".idx")) is not { } file ? null
+    public byte[]? ReadIndex() => _folder.Read(NameOf(IndexExtension)) is not { } file ? null
         : !_folder.Has(NameOf(".key")) ? file
         : OpenKey() is { } key ? key.Cipher.Open(key.Nonce, file)
         : null;
@@ -188,6 +191,10 @@ internal sealed class LoadedBlock : IDisposable
 
     /// <summary>The bytes with which the block ends: the hash of its last record; 0 for an empty block.</summary>
     public ulong LastHash => _length < HighwayHash.Size ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(Bytes[^HighwayHash.Size..]);
+
+    /// <summary>The sequence of the first record that is no tombstone; 0 if there is none.</summary>
+    public ulong FirstSequence =>
+        Enumerable.Range(0, Count).Select(place => this[place].IsTombstone ? 0 : this[place].Sequence).FirstOrDefault(static one => one > 0);
 
     public BlockRecord this[int place] =>
         BlockRecord.TryRead(Bytes[_starts[place]..], out var record) ? record : throw new InvalidOperationException("The block is disposed of.");

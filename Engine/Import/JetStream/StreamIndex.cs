@@ -92,13 +92,13 @@ internal sealed class StreamIndex
 
             if (messages == last + 1 - first - count && last < BlockRecord.TombstoneFlag)
             {
-                Blocks.TryAdd(number, new IndexedBlock(first, last, messages));
+                Blocks.TryAdd(number, new IndexedBlock(first, last, messages, lastTime));
                 Deleted.Add(deleted);
                 (LastSequence, LastTimestamp) = last > LastSequence ? (last, lastTime) : (LastSequence, LastTimestamp);
             }
             else if (first <= last && last < BlockRecord.TombstoneFlag)
             {
-                Blocks.TryAdd(number, new IndexedBlock(first, last, Messages: 0));
+                Blocks.TryAdd(number, new IndexedBlock(first, last, Messages: 0, lastTime));
                 Deleted.Add(deleted);
             }
         }
@@ -111,7 +111,7 @@ internal sealed class StreamIndex
     private static StreamIndex? Read(ref FieldReader reader, byte version)
     {
         var index = new StreamIndex { Messages = (long)reader.ReadNumber(), Bytes = (long)reader.ReadNumber(), FirstSequence = reader.ReadNumber() };
-        reader.ReadSigned();
+        var firstTime = reader.ReadSigned();
         (index.LastSequence, index.LastTimestamp) = (reader.ReadNumber(), reader.ReadSigned());
         for (var subjects = reader.ReadNumber(); subjects > 0; subjects--)
         {
@@ -127,7 +127,7 @@ internal sealed class StreamIndex
         for (var blocks = reader.ReadNumber(); blocks > 0; blocks--)
         {
             var (number, _, first, _) = ((long)reader.ReadNumber(), reader.ReadNumber(), reader.ReadNumber(), reader.ReadSigned());
-            var (last, _, deleted) = (reader.ReadNumber(), reader.ReadSigned(), reader.ReadNumber());
+            var (last, lastTime, deleted) = (reader.ReadNumber(), firstTime + reader.ReadSigned(), reader.ReadNumber());
 
             // Version 2 has added the number of TTLs, and version 3 that of schedules.
             reader.SkipNumbers(Math.Min(version - 1, 2));
@@ -136,7 +136,7 @@ internal sealed class StreamIndex
                 index.Deleted.Add(ref reader);
             }
 
-            index.Blocks[number] = new IndexedBlock(first, last, last < first || last - first < deleted ? 0 : last + 1 - first - deleted);
+            index.Blocks[number] = new IndexedBlock(first, last, last < first || last - first < deleted ? 0 : last + 1 - first - deleted, lastTime);
         }
 
         index.End = ((long)reader.ReadNumber(), reader.ReadUInt64());
@@ -145,4 +145,4 @@ internal sealed class StreamIndex
 }
 
 /// <summary>The range of a block's messages; records before it are deleted.</summary>
-internal readonly record struct IndexedBlock(ulong First, ulong Last, ulong Messages);
+internal readonly record struct IndexedBlock(ulong First, ulong Last, ulong Messages, long LastTimestamp);

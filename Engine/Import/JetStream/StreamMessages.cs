@@ -18,10 +18,12 @@ public sealed class StreamMessages
     private readonly List<BlockFile> _blocks;
     private readonly StreamIndex _index;
     private readonly bool _hasStagedBatches;
+
+    /// <summary>Whether the files are of nats-server 2.9, which has an index beside each block, and removes that before the block.</summary>
+    private readonly bool _hasBlockIndexes;
     private readonly List<Damage> _damage = [];
     private bool _isIndexCurrent;
-    private long _maxAge;
-    private bool _hasTtls;
+    private JsonElement _config;
 
     internal StreamMessages(NatsFolder folder, string stream, StoreKeys keys, FileKey? key)
     {
@@ -30,7 +32,9 @@ public sealed class StreamMessages
         (_stream, _keys, _hasStagedBatches) = (stream, keys, folder.Open("batches").Folders.Any());
         _blocks = BlockFile.AllIn(_folder, stream, keys);
         _index = StreamIndex.Read(_folder.Read(StreamIndex.File), stream, key) ?? new StreamIndex();
-        foreach (var block in _index.End is null ? _blocks : [])
+        var indexed = BlockFile.AllIn(_folder, stream, keys, BlockFile.IndexExtension);
+        _hasBlockIndexes = indexed.Count > 0;
+        foreach (var block in _index.End is null ? indexed : [])
         {
             _index.AddBlock(block.Number, block.ReadIndex());
         }
@@ -60,20 +64,36 @@ public sealed class StreamMessages
     public long Read(long now, MessageHandler take, Action<Damage> report)
     {
         _damage.ForEach(report);
+        var present = _blocks.Select(static block => block.Number).Where(static number => number > 0).ToHashSet();
+        var hasNewerWrites = _index.End is { } end ? !_isIndexCurrent && present.Any(number => number >= end.Block) : !_hasBlockIndexes;
+        var lost = new LostMessages(_config, _index, _folder, hasNewerWrites, now);
+        foreach (var (number, known) in _index.Blocks.Where(known => !present.Contains(known.Key)))
+        {
+            ReportIfLost(number, known);
+        }
 
         // With TTLs a message may live for ever or leave a marker, so its age is left to the server.
-        var oldest = _maxAge > 0 && !_hasTtls ? now - _maxAge : long.MinValue;
-        var (last, expired) = (0UL, 0L);
+        var oldest = _config.Number("max_age") is > 0 and var age && !_config.Flag("allow_msg_ttl") ? now - age : long.MinValue;
+        var (last, lastTime, expired) = (0UL, 0L, 0L);
+        var next = (_index.End?.Block ?? 0) + 1;
         foreach (var (file, block) in LoadAll(_blocks))
         {
             block.Damage.ForEach(report);
+
+            // A block that is newer than the index leaves only a gap in the numbers of its neighbours, and in their sequences.
+            if (hasNewerWrites && file.Number > next && Math.Max(last, _index.LastSequence) + 1 is var from && block.FirstSequence is var to && to > from)
+            {
+                ReportIfLost(next, new IndexedBlock(from, to - 1, to - from, lastTime));
+            }
+
+            next = Math.Max(next, file.Number + 1);
             var first = FirstOf(file);
             for (var place = 0; place < block.Count; place++)
             {
                 var record = block[place];
                 if (record.IsMessage && record.Sequence > last && record.Sequence <= LastSequence)
                 {
-                    last = record.Sequence;
+                    (last, lastTime) = (record.Sequence, record.Timestamp);
                     var isDeleted = last < first || _index.Deleted.Contains(last);
                     var isExpired = !isDeleted && record.Timestamp < oldest;
                     expired += isExpired ? 1 : 0;
@@ -81,14 +101,22 @@ public sealed class StreamMessages
                 }
             }
 
-            if (_isIndexCurrent && !_hasTtls && block.Damage.Count == 0 && _index.Blocks.GetValueOrDefault(file.Number) is { Messages: > 0 } known
-                && known.Last > last && !_index.Deleted.Contains(known.Last) && _maxAge == 0)
+            if (_isIndexCurrent && block.Damage.Count == 0 && _index.Blocks.TryGetValue(file.Number, out var known) && known.Last > last
+                && lost.AreAmong(known with { First = Math.Max(known.First, last + 1) }, areOldest: false))
             {
                 report(file.DamageAt(file.Length, $"it ends before message {known.Last}"));
             }
         }
 
         return expired;
+
+        void ReportIfLost(long number, IndexedBlock absent)
+        {
+            if (lost.AreAmong(absent, areOldest: !present.Any(other => other < number)))
+            {
+                report(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {absent.First} to {absent.Last}"));
+            }
+        }
     }
 
     /// <summary>The next time of each schedule, by the sequence of its message. They are saved now and then, so after a kill a time may have passed.</summary>
@@ -120,8 +148,7 @@ public sealed class StreamMessages
     /// <param name="changes">Changes in a Raft log that the files may lack.</param>
     internal void Settle(JsonElement config, LoggedChanges? changes = null)
     {
-        (_maxAge, _hasTtls) = (config.Number("max_age"), config.Flag("allow_msg_ttl"));
-        FindMissingBlocks(config);
+        _config = config;
         if (_isIndexCurrent && changes is null or { IsEmpty: true })
         {
             (Count, Bytes) = (_index.Messages, _index.Bytes);
@@ -131,7 +158,7 @@ public sealed class StreamMessages
         var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0)
         {
             StoredTo = LastSequence,
-            IgnoresRollups = _folder.Files.Any(static name => name.EndsWith(".idx", StringComparison.Ordinal)),
+            IgnoresRollups = _hasBlockIndexes,
         };
         if (changes is not null)
         {
@@ -215,28 +242,6 @@ public sealed class StreamMessages
         {
             (LastSequence, LastTimestamp) = (Math.Max(LastSequence, _index.LastSequence), _index.LastTimestamp);
         }
-    }
-
-    /// <summary>
-    /// Finds blocks that were lost. nats-server removes a block without a trace when limits empty it, or with its last message. So only one counts that had
-    /// several messages, and that no limit explains. Without newer messages, a limit on number or size explains it only if the index is above that limit,
-    /// which must then have been lowered since.
-    /// </summary>
-    private void FindMissingBlocks(JsonElement config)
-    {
-        var present = _blocks.Select(static block => block.Number).ToHashSet();
-        var oldest = _maxAge > 0 || IsAbove("max_msgs", (ulong)_index.Messages) || IsAbove("max_bytes", (ulong)_index.Bytes)
-            ? _blocks.FirstOrDefault()?.Number ?? long.MaxValue
-            : 0;
-        var isCheckable = (_isIndexCurrent || (_index.End is { } end && !present.Any(number => number >= end.Block)))
-            && !_hasTtls && !IsAbove("max_msgs_per_subject", _index.MostOfOneSubject);
-        var missing = _index.Blocks.Where(known => isCheckable && known.Key > oldest && known.Value.Messages > 1 && !present.Contains(known.Key));
-        foreach (var (number, known) in missing)
-        {
-            _damage.Add(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {known.First} to {known.Last}"));
-        }
-
-        bool IsAbove(string limit, ulong indexed) => config.Number(limit) is > 0 and var most && indexed > (ulong)most;
     }
 
     private void Raise(ulong sequence, long timestamp)

@@ -107,14 +107,74 @@ public sealed class NatsDirectoryTests
     [InlineData(""","max_msgs":6""", true)]
     [InlineData(""","max_bytes":1000""", true)]
     [InlineData(""","max_msgs":3""", false)]
-    [InlineData(""","max_age":1000""", false)]
-    public void MissingBlock_IsDamage_UnlessALimitCanHaveRemovedItSinceTheIndex(string limit, bool isDamage)
+    [InlineData(""","max_age":10""", false)]
+    [InlineData(""","max_age":1000""", true)]
+    [InlineData(""","allow_msg_ttl":true""", true)]
+    [InlineData(""","retention":"workqueue" """, true)]
+    public void MissingBlock_IsDamage_UnlessALimitCanHaveRemovedItSinceTheIndex(string limit, bool isDamage) =>
+        Assert.Equal(isDamage ? 1 : 0, DamageWithout(1, Stopped().WithStream(limit)).Count);
+
+    [Fact]
+    public void MissingBlockOfOneMessage_IsDamage() => Assert.Equal(
+        ["it is missing, with messages 1 to 1"],
+        DamageWithout(1, new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1)).With("msgs/2.blk", BlockOf(2, 2)).WithIndex(4, (1, 1), (2, 2))));
+
+    /// <summary>Each number is the time at which the next message expires.</summary>
+    [Theory]
+    [InlineData(false, 50, 50, 50)]
+    [InlineData(true, 50, 500, 50)]
+    [InlineData(true, 50, 50)]
+    public void MissingBlock_IsDamage_UnlessTheTtlsOfAllItsMessagesAreOver(bool isDamage, params int[] ends)
     {
-        var files = Stopped().WithStream(limit);
-        files.Files.Remove($"{NatsFiles.Stream}/msgs/1.blk");
-        files.ReadSequences();
-        Assert.Equal(isDamage ? 1 : 0, files.Damage.Count);
+        var files = Stopped().WithStream(""","allow_msg_ttl":true""").With(
+            "msgs/thw.db",
+            [1, .. BitConverter.GetBytes((long)ends.Length), .. new byte[8], .. ends.SelectMany(static (end, at) => Numbers(2 * (ulong)end, (ulong)at + 1))]);
+        Assert.Equal(isDamage ? 1 : 0, DamageWithout(1, files).Count);
     }
+
+    [Theory]
+    [InlineData(""","allow_msg_ttl":true""")]
+    [InlineData(""","max_age":1000""")]
+    public void BlockThatEndsEarly_IsDamage_AlsoWhereMessagesExpire(string settings)
+    {
+        var files = Stopped().WithStream(settings).With("msgs/1.blk", BlockOf(1, 1));
+        files.ReadSequences();
+        Assert.Equal("it ends before message 3", Assert.Single(files.Damage).Reason);
+    }
+
+    /// <summary>The index knows the blocks 1 and 2. The last message of a block gets a tombstone only if that block is the newest.</summary>
+    [Theory]
+    [InlineData(1, "", "1 to 3")]
+    [InlineData(1, "", "1 to 3", 1)]
+    [InlineData(1, "", null, 1, 2)]
+    [InlineData(1, ""","max_msgs":9""", null)]
+    [InlineData(2, ""","max_msgs":12""", "4 to 6")]
+    [InlineData(2, ""","retention":"interest" """, null)]
+    [InlineData(2, ""","max_msgs_per_subject":12""", null)]
+    [InlineData(2, ""","allow_rollup_hdrs":true""", null)]
+    [InlineData(3, "", "7 to 9")]
+    [InlineData(3, "", null, 9)]
+    [InlineData(3, ""","max_age":10""", null)]
+    [InlineData(3, ""","max_age":1000""", "7 to 9")]
+    [InlineData(3, ""","allow_msg_ttl":true""", null)]
+    public void AfterAKill_MissingBlockIsDamage_UnlessSettingsOrTombstonesExplainIt(int block, string settings, string? lost, params int[] tombstones)
+    {
+        var files = Stopped().WithStream(settings).With("msgs/3.blk", BlockOf(3, 7, 8, 9))
+            .With("msgs/4.blk", BlockOf(4, [.. tombstones.Select(static sequence => (ulong)sequence + Tombstone), 10, 11, 12]));
+        Assert.Equal(lost is null ? [] : [$"it is missing, with messages {lost}"], DamageWithout(block, files));
+    }
+
+    [Fact]
+    public void WithoutIndex_NeighboursShowAMissingBlock() => Assert.Equal(
+        ["it is missing, with messages 3 to 4"],
+        DamageWithout(2, new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2)).With("msgs/3.blk", BlockOf(3, 5))));
+
+    /// <summary>nats-server 2.9 removes the index of a block before the block.</summary>
+    [Fact]
+    public void BlockIndexWithoutItsBlock_IsDamage() => Assert.Equal(
+        ["it is missing, with messages 3 to 4"],
+        DamageWithout(2, new NatsFiles().WithStream(""","retention":"workqueue" """).With("msgs/3.blk", BlockOf(3, 5))
+            .With("msgs/2.idx", [22, 1, .. Numbers(2, 0, 3, 0, 4, 0, 0), .. new byte[8]])));
 
     [Fact]
     public void AtomicBatchWithoutItsEnd_IsLeftOut()
@@ -165,6 +225,14 @@ public sealed class NatsDirectoryTests
         }),
         PropertyCases.Count / 5);
 
+    private static List<string> DamageWithout(int block, NatsFiles files)
+    {
+        files.Files.Remove($"{NatsFiles.Stream}/msgs/{block}.blk");
+        files.Now = 100;
+        files.ReadSequences();
+        return files.Damage.ConvertAll(static damage => damage.Reason);
+    }
+
     private static NatsFiles Stopped() =>
         new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).With("msgs/2.blk", BlockOf(2, 4, 5, 6)).WithIndex(4, (1, 3), (4, 6));
 
@@ -172,6 +240,7 @@ public sealed class NatsDirectoryTests
         .With("msgs/1.blk", Compress([.. BlockOf(1, 1, 2), .. Stored(1, 3, header: "Nats-Msg-Id: 1"), .. Stored(1, 2 | Tombstone)]))
         .With("msgs/1.idx", [22, 1, .. Numbers(2, 0, 1, 0, 3, 0, 1), .. new byte[8], 1])
         .With("msgs/3.key", new byte[72])
+        .With("msgs/thw.db", [1, .. BitConverter.GetBytes(1L), .. new byte[8], 2, 1])
         .With("msgs/sched.db", [1, .. BitConverter.GetBytes(1L), .. new byte[8], 1, 0, 97, 2, 1])
         .With("obs/c/meta.inf", """{"Name":"c","durable_name":"c","ack_policy":"explicit","backoff":[1000]}"""u8.ToArray())
         .With("obs/c/o.dat", [22, 2, .. Numbers(1, 1, 3, 3, 1, 0, 1, 1, 0, 1, 1, 1)]);

@@ -19,6 +19,9 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
     /// <summary>The size of the stream, as its index states it.</summary>
     public ulong IndexedBytes { get; init; }
 
+    /// <summary>The time at which the files are read.</summary>
+    public long Now { get; set; }
+
     public static byte[] Numbers(params ulong[] numbers)
     {
         using var bytes = new MemoryStream();
@@ -49,10 +52,10 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
     public static byte[] Sign(string name, byte[] content) => [.. content, .. BitConverter.GetBytes(new HighwayHash(name).Compute(content))];
 
     /// <summary>The sequences of the messages that a stream has.</summary>
-    public static List<ulong> SequencesOf(NatsStream stream, Action<Damage> report)
+    public static List<ulong> SequencesOf(NatsStream stream, Action<Damage> report, long now = 0)
     {
         var sequences = new List<ulong>();
-        stream.Messages?.Read(now: 0, (in record, isGone) => sequences.AddRange(isGone ? [] : [record.Sequence]), report);
+        stream.Messages?.Read(now, (in record, isGone) => sequences.AddRange(isGone ? [] : [record.Sequence]), report);
         return sequences;
     }
 
@@ -78,7 +81,7 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
 
     public NatsDirectory Open() => new(this, ["secret"], Damage.Add);
 
-    public List<ulong> ReadSequences() => SequencesOf(Open().ReadStreams().Single(), Damage.Add);
+    public List<ulong> ReadSequences() => SequencesOf(Open().ReadStreams().Single(), Damage.Add, Now);
 
     public IReadOnlyList<StoreEntry> List(string folder) =>
     [
