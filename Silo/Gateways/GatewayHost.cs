@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Ports;
 using Bayou.Hosting.Reloading;
 using Bayou.Links;
 using Bayou.Records.Network;
@@ -47,7 +48,7 @@ internal static class GatewayHost
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<LinkedChannels>>()));
         builder.Services.AddSingleton<IChannelPorts>(static provider => provider.GetRequiredService<LinkedChannels>());
-        builder.Services.AddSingleton<SiloFinder>();
+        builder.Services.AddSingleton<PortAuthenticator>().AddSingleton<SiloFinder>();
         builder.Services.AddSingleton<IRouteInfoExtension>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(

@@ -6,6 +6,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
+using Bayou.Hosting.Ports;
 using Bayou.Links;
 using Orleans.Messaging;
 
@@ -15,7 +16,8 @@ namespace Bayou.Silo.Gateways;
 /// Tells Orleans and the links which silos a gateway may call: those that announce their addresses over its routes. So a gateway needs only the addresses of
 /// its routes.
 /// </summary>
-internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses) : IRouteInfoExtension, IGatewayListProvider
+internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses, PortAuthenticator authenticator)
+    : IRouteInfoExtension, IGatewayListProvider
 {
     private readonly ConcurrentDictionary<string, IPEndPoint> _silos = new(StringComparer.Ordinal);
 
@@ -28,6 +30,15 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
 
     /// <inheritdoc/>
     public bool IsUpdatable => true;
+
+    /// <summary>No server calls a gateway, so the ticket is not sent. Issuing it keeps this gateway's calls to that server through a renewal.</summary>
+    public string? IssueTicket(string serverId)
+    {
+        authenticator.IssueTicket(serverId);
+        return null;
+    }
+
+    public void RenewTickets() => authenticator.RenewTickets();
 
     public JsonObject Describe() => new() { [PeerDescription.RoleKey] = PeerDescription.GatewayRole, [PeerDescription.LocksKey] = 0 };
 
@@ -47,7 +58,8 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
             return;
         }
 
-        addresses.Set(node, name, address);
+        // The link ends with the route, but Orleans keeps its connection.
+        addresses.Set(node, name, authenticator.Watch(peer.ServerId, address));
         _silos[peer.ServerId] = name;
         if (PeerDescription.NumberOf(description, PeerDescription.AnswersKey) > 0 && PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
         {

@@ -5,10 +5,13 @@ using System.Text.Json;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
+using Bayou.Grains.Gateways;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
 using Bayou.Records.Network;
+using Bayou.Silo.Gateways;
 using Bayou.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -91,11 +94,33 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
 
         Task<ISocket> OpenAsync(string server) =>
             authenticator.Watch(server, new LinkAddress(_port.Endpoint)).ConnectAsync(SystemNetwork.Instance, PortUse.Link, Cancellation);
+    }
 
-        static async Task HoldAsync(ISocket caller)
+    [Fact]
+    public async Task RenewedTickets_EndTheCallsOfAGatewayToServersWithoutARoute()
+    {
+        var (time, streaming, addresses) = (new FakeTimeProvider(), new StreamingOptions(), new SiloAddresses());
+        await using var links = new LinkedChannels(new LinkOptions { ClusterId = streaming.ClusterId, Name = "g" }, time, NullLogger<LinkedChannels>.Instance);
+        IRouteInfoExtension gateway = new SiloFinder(streaming, links, addresses, NewPortAuthenticator(user: null, time));
+        _port.Start(caller => _ = HoldAsync(caller));
+        using var honest = await OpenAsync("honest");
+        using var retired = await OpenAsync("retired");
+
+        gateway.RenewTickets();
+        Assert.Null(gateway.IssueTicket("honest"));
+        time.Advance(TimeSpan.FromSeconds(5));
+        await honest.SendAllAsync(Welcome);
+        await Assert.ThrowsAnyAsync<Exception>(async () => await retired.SendAllAsync(Welcome));
+
+        Task<ISocket> OpenAsync(string server)
         {
-            await using var stream = caller.OpenStream(ownsSocket: true);
-            await stream.CopyToAsync(Stream.Null, Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            gateway.OnPeer(new RoutePeer(server, server, _port.Endpoint.Address), JsonSerializer.SerializeToElement(new Dictionary<string, object>
+            {
+                [PeerDescription.ClusterKey] = streaming.ClusterId,
+                [PeerDescription.NodeKey] = server,
+                [PeerDescription.GatewayPortKey] = _port.Endpoint.Port,
+            }));
+            return addresses.Find(server)!.ConnectAsync(SystemNetwork.Instance, PortUse.Gateway, Cancellation);
         }
     }
 
@@ -160,6 +185,12 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     private static PortAuthenticator NewPortAuthenticator(string? user, TimeProvider? time = null) => new(
         new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }, TimeProvider.System),
         time ?? new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
+
+    private static async Task HoldAsync(ISocket caller)
+    {
+        await using var stream = caller.OpenStream(ownsSocket: true);
+        await stream.CopyToAsync(Stream.Null, Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
     private static void Greet(ISocket taken)
