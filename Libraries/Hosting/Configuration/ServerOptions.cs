@@ -195,6 +195,9 @@ internal sealed record TakeoverOptions
     /// <summary>Names or ids of the servers that a cluster does not wait for (<c>without</c>).</summary>
     public IReadOnlyList<string> Without { get; init; } = [];
 
+    /// <summary>Names or ids of servers that are of other regions (<c>elsewhere</c>).</summary>
+    public IReadOnlyList<string> Elsewhere { get; init; } = [];
+
     /// <summary>Whether this server's directory has the note of a takeover. Not a setting.</summary>
     public bool IsDone { get; init; }
 

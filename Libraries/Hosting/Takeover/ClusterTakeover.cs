@@ -55,7 +55,7 @@ internal sealed class ClusterTakeover
         var places = regions.IsUsed ? NatsCluster.FindPlaces(new NatsDirectory(files, StoreTakeover.SecretsOf(options), static _ => { })) : null;
         return new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without, RoomOf(options))
         {
-            Homes = places is null ? null : ServerHomes.Of(places, regions),
+            Homes = places is null ? null : ServerHomes.Of(places, regions, options.Takeover.Elsewhere),
         });
     }
 
@@ -103,8 +103,9 @@ internal sealed class ClusterTakeover
             {
                 throw new SourceException(
                     $"Some of the {_peers.Count} servers that shared this JetStream have not come over the routes in a minute, and nothing was written. "
-                        + "Without them this region cannot be sure of its streams: bring the directories of all regions to one machine, and run \"bayou import "
-                        + $"--region {_options.Gateway.SuperCluster.Name}\" with a --from for each. If they are all of this cluster, start them together.");
+                        + "Without them this region cannot be sure of its streams. If they are of this cluster, start them together. If they are of other "
+                        + "regions and have no streams, name them in bayou { takeover { elsewhere: [ NAME ] } }. Otherwise bring the directories of all "
+                        + $"regions to one machine, and run \"bayou import --region {_options.Gateway.SuperCluster.Name}\" with a --from for each.");
             }
 
             // Again and again, since a route that is being made at that moment misses the news.

@@ -1,3 +1,4 @@
+using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Settings;
 using Bayou.Import.JetStreamCluster;
 
@@ -9,7 +10,7 @@ internal enum ServerHome
     /// <summary>The server has no streams.</summary>
     Unknown = 0,
 
-    /// <summary>The server's streams are of another region.</summary>
+    /// <summary>The server's streams are of another region, or the operator says that the server is.</summary>
     Elsewhere = 1,
 
     /// <summary>The server has a stream that is moving, or whose cluster the configuration does not name.</summary>
@@ -26,18 +27,19 @@ internal static class ServerHomes
     public static List<string> OtherRegionsOf(SuperClusterOptions regions) =>
         [.. regions.Clusters.Select(static other => other.Name).Where(name => name != regions.Name)];
 
-    /// <summary>The homes of the servers that have streams, by their ids.</summary>
-    public static Dictionary<string, ServerHome> Of(IEnumerable<StreamPlace> streams, SuperClusterOptions regions)
+    /// <summary>The homes of the servers that have streams, and of those that the operator names as being elsewhere, by their ids.</summary>
+    public static Dictionary<string, ServerHome> Of(IEnumerable<StreamPlace> streams, SuperClusterOptions regions, IReadOnlyList<string> elsewhere)
     {
         var others = OtherRegionsOf(regions);
-        return Merge(
+        var named = elsewhere.Concat(elsewhere.Select(ImportedSettings.IdOf)).Select(static id => KeyValuePair.Create(id, ServerHome.Elsewhere));
+        return Merge(named.Concat(
             from stream in streams
             let home = stream.IsMoving ? ServerHome.InDoubt
                 : stream.Region == regions.Name ? ServerHome.Here
                 : others.Contains(stream.Region) ? ServerHome.Elsewhere
                 : ServerHome.InDoubt
             from server in stream.Peers
-            select KeyValuePair.Create(server, home));
+            select KeyValuePair.Create(server, home)));
     }
 
     public static Dictionary<string, ServerHome> Merge(IEnumerable<KeyValuePair<string, ServerHome>> findings) => findings

@@ -12,10 +12,6 @@ namespace Bayou.Hosting.Takeover;
 /// of them the operator has given up, and which one it expects to take over: among the rest, the one with the most room on its disk. That one begins when all
 /// the rest are there and expect it. They must be a majority, so two parts of a cluster never both begin. Any thread.
 /// </summary>
-/// <remarks>
-/// No route leads to another region of a super-cluster, so each region takes over its own streams. It must be sure to know them all: either half of all
-/// servers are there, which have every committed entry of the metadata among them, or every absent one is known to be of another region.
-/// </remarks>
 /// <param name="name">This server's name.</param>
 /// <param name="peers">The ids of the servers that nats-server has known here.</param>
 /// <param name="without">Names or ids of the servers to go on without.</param>
@@ -30,7 +26,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     private const string RefusalKey = "refusal";
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Word> _heard = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TakeoverWord> _heard = new(StringComparer.Ordinal);
 
     /// <summary>The reasons of the servers that have refused, by their names. They outlast the routes, until such a server is back.</summary>
     private readonly SortedDictionary<string, string> _refusals = new(StringComparer.Ordinal);
@@ -80,7 +76,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is { } word)
             {
                 var (room, reader) = (PeerDescription.NumberOf(word, RoomKey), PeerDescription.TextOf(word, ReaderKey) ?? "");
-                _heard[peer.ServerId] = new Word(peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), room, reader, HomesOf(word));
+                _heard[peer.ServerId] = new(peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), room, reader, HomesOf(word));
                 _refusals.Remove(peer.ServerName);
                 if (PeerDescription.TextOf(word, RefusalKey) is { Length: > 0 } refusal)
                 {
@@ -102,50 +98,49 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     {
         lock (_gate)
         {
-            List<Word> words = [.. _heard.Values, new Word(name, peers, without, freeBytes, Reader: null, Homes)];
-            var names = words.DistinctBy(static word => word.Name).ToDictionary(static word => ImportedSettings.IdOf(word.Name), static word => word.Name);
-            var homes = words.TrueForAll(static word => word.Homes is not null) ? ServerHomes.Merge(words.SelectMany(static word => word.Homes!)) : null;
-            var all = words.SelectMany(static word => word.Peers).Union(names.Keys).Order(StringComparer.Ordinal).ToList();
-            var near = all.FindAll(id => names.ContainsKey(id) || HomeOf(id) != ServerHome.Elsewhere);
-            var givenUp = words.SelectMany(static word => word.Without).ToList();
-            var left = near.Except(givenUp).Except(givenUp.Select(ImportedSettings.IdOf)).ToList();
-            var (presentCount, givesUp) = (left.Count(names.ContainsKey), left.Count < near.Count);
-            var knowsAllStreams = homes is not null && presentCount * 2 >= all.Count && (!givesUp || presentCount * 2 > near.Count);
-            var holders = left.FindAll(id => HomeOf(id) > ServerHome.Elsewhere);
-            var needed = knowsAllStreams ? left.FindAll(id => names.ContainsKey(id) || holders.Contains(id)) : left;
-
-            // A server without streams may come while the reader is at work, and must not change the choice.
-            var reader = (holders.Count > 0 ? holders : needed).MaxBy(RoomOf) ?? "";
-            var missing = needed.Except(names.Keys).ToList();
-            var ownMissing = homes is null ? missing : missing.FindAll(id => HomeOf(id) == ServerHome.Here);
-            var present = string.Join(", ", names.Values.Order(StringComparer.Ordinal));
-            var refuser = _refusals.Keys.FirstOrDefault(server => needed.Contains(ImportedSettings.IdOf(server)));
-            var lacksMajority = left.Count * 2 <= near.Count;
-            var obstacle = refuser is not null ? $"for {refuser} to start again, since it has refused the takeover: {_refusals[refuser]}"
-                : lacksMajority ? $"for a majority of the {near.Count} servers: takeover {{ without }} leaves only {left.Count}"
-                : ownMissing.Count > 0 ? $"for {string.Join(" and ", ownMissing.Select(GuessName))} to start as Bayou; here are {present}. To go on without a "
-                    + "server that is lost, set bayou { takeover { without: [ NAME ] } }"
-                : missing.Count > 0 ? $"for {string.Join(" and ", missing.Select(GuessName))}, whose region is not known, to start as Bayou; here are {present}"
-                : names[reader] != name ? $"for {names[reader]}, which takes over the files of all servers"
-                : words.Exists(word => word.Reader is { } other && other != reader && needed.Contains(ImportedSettings.IdOf(word.Name)))
-                    ? "for the servers to find each other"
-                : null;
-            var lenders = needed.Where(id => obstacle is null && id != reader).ToDictionary(id => names[id], RoomOf, StringComparer.Ordinal);
-            return new TakeoverOutlook(reader, obstacle, lenders)
+            var roll = new TakeoverRoll([.. _heard.Values, new(name, peers, without, freeBytes, Reader: null, Homes)]);
+            var refusal = FindRefusal(roll);
+            var obstacle = refusal ?? FindAbsence(roll) ?? FindOtherReader(roll);
+            var lenders = roll.Needed.Where(id => obstacle is null && id != roll.Reader).Select(id => roll.Present[id]);
+            return new TakeoverOutlook(roll.Reader, obstacle, lenders.ToDictionary(static word => word.Name, static word => word.FreeBytes))
             {
-                MayWaitForOtherRegions = refuser is null && (lacksMajority || missing.Count > 0) && !missing.Exists(id => HomeOf(id) == ServerHome.Here),
-                HasOtherRegions = homes?.ContainsValue(ServerHome.Elsewhere) == true,
-                GivesUpServers = givesUp,
+                MayWaitForOtherRegions = refusal is null && roll.MayWaitForOtherRegions,
+                HasOtherRegions = roll.HasOtherRegions,
+                GivesUpServers = roll.GivesUpServers,
             };
-
-            ServerHome HomeOf(string id) => homes?.GetValueOrDefault(id) ?? ServerHome.Unknown;
-
-            long RoomOf(string id) => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0;
         }
     }
 
+    private string? FindRefusal(TakeoverRoll roll) =>
+        _refusals.Keys.FirstOrDefault(server => roll.Needed.Contains(ImportedSettings.IdOf(server))) is { } refuser
+            ? $"for {refuser} to start again, since it has refused the takeover: {_refusals[refuser]}"
+            : null;
+
+    private string? FindAbsence(TakeoverRoll roll)
+    {
+        if (!roll.HasMajority)
+        {
+            return $"for a majority of the {roll.Near.Count} servers: takeover {{ without }} leaves only {roll.Left.Count}";
+        }
+
+        var present = string.Join(", ", roll.Present.Values.Select(static word => word.Name).Order(StringComparer.Ordinal));
+        if (roll.MissingHere is [_, ..] own)
+        {
+            return $"for {GuessNames(own)} to start as Bayou; here are {present}. To go on without a server that is lost, set "
+                + "bayou { takeover { without: [ NAME ] } }";
+        }
+
+        return roll.Missing.Count > 0 ? $"for {GuessNames(roll.Missing)}, whose region is not known, to start as Bayou; here are {present}" : null;
+    }
+
+    /// <summary>Once all servers are there: why this one is not to begin.</summary>
+    private string? FindOtherReader(TakeoverRoll roll) =>
+        roll.Present[roll.Reader].Name is var reader && reader != name ? $"for {reader}, which takes over the files of all servers"
+        : _heard.Values.Any(word => word.Reader != roll.Reader && roll.Needed.Contains(word.Id)) ? "for the servers to find each other"
+        : null;
+
     /// <summary>The files have only the hash of a server's name. Most names in a cluster differ in their last number or letter alone.</summary>
-    private string GuessName(string id) => _likelyNames.GetValueOrDefault(id) ?? $"the server with the id {id}";
+    private string GuessNames(List<string> ids) => string.Join(" and ", ids.Select(id => _likelyNames.GetValueOrDefault(id) ?? $"the server with the id {id}"));
 
     /// <summary>
     /// A server that has yet to join has no cluster to offer. Nor has one of an empty cluster, which it may have founded while the others still ran
@@ -166,10 +161,6 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     private static Dictionary<string, ServerHome>? HomesOf(JsonElement word) => PeerDescription.Find(word, HomesKey, JsonValueKind.Object) is { } homes
         ? ServerHomes.Merge(homes.EnumerateObject().Select(home => KeyValuePair.Create(home.Name, (ServerHome)PeerDescription.NumberOf(homes, home.Name))))
         : null;
-
-    private sealed record Word(
-        string Name, IReadOnlyList<string> Peers, IReadOnlyList<string> Without, long FreeBytes, string? Reader,
-        IReadOnlyDictionary<string, ServerHome>? Homes);
 }
 
 /// <summary>How far the servers are with their takeover.</summary>

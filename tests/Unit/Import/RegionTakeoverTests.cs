@@ -33,6 +33,15 @@ public sealed class RegionTakeoverTests
         Assert.False(mayGiveUp && servers[0].Look().Obstacle!.Contains("without", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("east:a west:cde", true, "b")]
+    [InlineData("east:a", true, "b", "c", "d", "e")]
+    [InlineData("east:a", false, "b", "c", "d")]
+    [InlineData("east:ab west:cde", false, "b")]
+    [InlineData("east:a former:b west:cde", false, "b")]
+    public void SmallRegion_TakesTheOperatorsWordForServersWithoutStreams(string streams, bool begins, params string[] elsewhere) =>
+        Assert.Equal(begins, Server('a', "abcde", streams, elsewhere).Look().Obstacle is null);
+
     [Fact]
     public void StreamThatOnlyOneServerKnowsOf_IsWaitedFor()
     {
@@ -55,13 +64,14 @@ public sealed class RegionTakeoverTests
 
     private static List<string> IdsOf(string names) => [.. names.Select(static name => ImportedSettings.IdOf($"{name}"))];
 
-    private static TakeoverPeers Server(char name, string all, string streams) => new($"{name}", IdsOf(all), without: [], freeBytes: name)
+    private static TakeoverPeers Server(char name, string all, string streams, params string[] elsewhere) => new($"{name}", IdsOf(all), without: [], name)
     {
         Homes = ServerHomes.Of(
             from stream in streams.Split(' ')
             let parts = stream.TrimEnd('!').Split(':')
             select new StreamPlace(parts[0], IdsOf(parts[1]), stream.EndsWith('!')),
-            East),
+            East,
+            elsewhere),
     };
 
     private static List<TakeoverPeers> Meet(List<TakeoverPeers> servers)

@@ -15,7 +15,9 @@ internal static class RootSchema
         Option.Boolean<TakeoverOptions>("skip_damaged", (t, value) => t with { SkipsDamaged = value })
             .Means("Take over what can be read of damaged files, which are refused otherwise.", "false").Reloads("Takeover.SkipsDamaged"),
         Option.Checked<TakeoverOptions>("without", OptionType.Strings, (t, value, _, _) => t with { Without = (string[])value })
-            .Means("Names or ids of lost servers that the takeover of a cluster does not wait for.").Reloads("Takeover.Without"));
+            .Means("Names or ids of lost servers that the takeover of a cluster does not wait for.").Reloads("Takeover.Without"),
+        Option.Checked<TakeoverOptions>("elsewhere", OptionType.Strings, (t, value, _, _) => t with { Elsewhere = (string[])value })
+            .Means("Names or ids of servers in other regions, where no stream shows that.").Reloads("Takeover.Elsewhere"));
 
     private static readonly OptionSchema<DashboardViewer> Viewer = new(
         Option.String<DashboardViewer>("user", (viewer, value) => viewer with { User = value }).Means("Name of the login."),
