@@ -8,7 +8,6 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
-using Bayou.Hosting.Takeover;
 using Bayou.Import;
 using Bayou.Postgres;
 using Bayou.Replication;
@@ -62,7 +61,7 @@ internal static class ServerProcess
             {
                 store = null;
             }
-            else if (!await TakeoverPhase.RunAsync(options, loaded.Configuration, files, place.Notes)
+            else if (!await TakeoverPhase.RunAsync(options, loaded.Configuration, files, place)
                 || (store = await OpenStoreAsync(place, options, loaded, source)) is null)
             {
                 return 0;
@@ -70,6 +69,8 @@ internal static class ServerProcess
         }
         catch (Exception exception) when (exception is SourceException or IOException or UnauthorizedAccessException)
         {
+            // Another server may have opened the store in this one's place.
+            await RemoveNewStoreAsync(place, mayBeKnown: exception is StoreInUseException, static () => Task.CompletedTask);
             return Fail($"STREAM: Failed to start: {exception.Message}");
         }
 
@@ -90,7 +91,7 @@ internal static class ServerProcess
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // Only the log is opened here, so the failure is about the log.
-            await RemoveNewStoreAsync(place, () =>
+            await RemoveNewStoreAsync(place, mayBeKnown: false, () =>
             {
                 store!.Dispose();
                 return Task.CompletedTask;
@@ -120,7 +121,7 @@ internal static class ServerProcess
             // Most often an address is in use. Whatever the cause, it is reported in one line.
             ServerLog.StartFailed(logger, Describe(IsDeaf(server, out var reason) ? reason : exception));
 
-            return await LeaveAsync(server, Failed, place);
+            return await LeaveAsync(server, Failed, place, mayBeKnown: place is null || ServerHost.MayBeKnown(server, options));
         }
 
         return await ServeAsync(server, restart.Task, logger);
@@ -197,7 +198,7 @@ internal static class ServerProcess
     /// Stops a partly started server and exits. The host is not disposed of: timers of a silo that was still starting run on for a moment, and would complain
     /// of missing services. The log closes first, since the reason is logged already and Orleans' lines about the cancelled start would bury it.
     /// </summary>
-    private static async Task<int> LeaveAsync(WebApplication server, int exitCode, StoreLocation? failedIn = null)
+    private static async Task<int> LeaveAsync(WebApplication server, int exitCode, StoreLocation? failedIn = null, bool mayBeKnown = true)
     {
         server.Services.FlushLogs();
         try
@@ -209,7 +210,7 @@ internal static class ServerProcess
             // Orleans refuses to stop a silo that was still starting, and waits for a quorum with one that has started. All that was acknowledged is on disk.
         }
 
-        await RemoveNewStoreAsync(failedIn, async () =>
+        await RemoveNewStoreAsync(failedIn, mayBeKnown, async () =>
         {
             await server.Services.GetRequiredService<ReplicaHost>().DisposeAsync();
             server.Services.GetRequiredService<ISiloStore>().Dispose();
@@ -218,7 +219,7 @@ internal static class ServerProcess
     }
 
     /// <summary>Closes and removes the store that a failed start has made, so that a mistyped command leaves nothing in the working folder.</summary>
-    private static async Task RemoveNewStoreAsync(StoreLocation? place, Func<Task> close)
+    private static async Task RemoveNewStoreAsync(StoreLocation? place, bool mayBeKnown, Func<Task> close)
     {
         if (place is not { HasNewStore: true })
         {
@@ -228,11 +229,11 @@ internal static class ServerProcess
         try
         {
             await close().WaitAsync(StopLimit);
-            place.RemoveIfUnused();
+            place.RemoveIfUnused(mayBeKnown);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or TimeoutException)
         {
-            FatalLine.Write($"STREAM: The empty store of the failed start stays: {exception.Message}");
+            FatalLine.Write($"STREAM: The new store of the failed start stays: {exception.Message}");
         }
     }
 
@@ -261,10 +262,11 @@ internal static class ServerProcess
     private static bool IsCutShort(Exception exception) => new AggregateException(exception).Flatten().InnerExceptions.All(
         static cause => cause is OperationCanceledException || cause.GetBaseException() is ReplicaUnavailableException);
 
-    /// <summary>Whether the server failed to listen on one of its addresses.</summary>
+    /// <summary>Whether the server failed to listen on one of its addresses, or to write the files that tell of them.</summary>
     private static bool IsDeaf(WebApplication server, [NotNullWhen(true)] out Exception? reason)
     {
-        reason = server.Services.GetRequiredService<GatewayEndpoints>().ListeningAsync().Exception;
+        reason = server.Services.GetRequiredService<GatewayEndpoints>().ListeningAsync().Exception
+            ?? server.Services.GetRequiredService<ListeningFailure>().Reason;
         return reason is not null;
     }
 

@@ -27,9 +27,9 @@ namespace Bayou.Silo;
 internal static class TakeoverPhase
 {
     /// <summary>Runs the takeover, if one is needed. False if the process was told to stop meanwhile.</summary>
-    public static async Task<bool> RunAsync(ServerOptions options, IConfiguration configuration, FileBudget files, OperatorNotes notes)
+    public static async Task<bool> RunAsync(ServerOptions options, IConfiguration configuration, FileBudget files, StoreLocation place)
     {
-        if (TakeoverChoice.FindDue(options, notes.Add) is not { } found)
+        if (TakeoverChoice.FindDue(options, place.Notes.Add) is not { } found)
         {
             return true;
         }
@@ -49,7 +49,9 @@ internal static class TakeoverPhase
                 await File.WriteAllTextAsync(pidFile, Environment.ProcessId.ToString(CultureInfo.InvariantCulture), stopping);
             }
 
+            var missing = new MissingFolders(options.Streaming.Directory);
             await Task.Run(() => cluster?.RunAsync(host.Services, log, stopping) ?? TakeOverAloneAsync(options, found, log, stopping), stopping);
+            place.NoteTakeover(missing);
             return !stopping.IsCancellationRequested;
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)

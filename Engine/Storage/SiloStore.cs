@@ -61,8 +61,6 @@ public sealed partial class SiloStore : ISiloStore
         _log = log;
         _files = new JournalFiles(disk, options);
         var identity = IdentityFile.Read(disk, log) is { IsFormatted: true } found ? found : Format();
-        policy = identity.Level < options.ReportsDamageFrom ? DamagePolicy.Refuse : policy;
-        _segments = new SegmentServices(disk, options, policy, group => FaultFound?.Invoke(group));
         if (identity.Level > options.Level)
         {
             throw new IOException(
@@ -70,6 +68,14 @@ public sealed partial class SiloStore : ISiloStore
         }
 
         var recovery = new StoreRecovery(disk, identity, policy, log);
+        if (policy == DamagePolicy.Report && options.HasHadPeers?.Invoke(StoreSurvey.Of(identity, recovery)) == false)
+        {
+            // Only the recovery has shown that. A second one throws the damage.
+            policy = DamagePolicy.Refuse;
+            recovery = recovery.DamagedFiles.Count > 0 || recovery.FaultNotes.Any() ? new StoreRecovery(disk, identity, policy, log) : recovery;
+        }
+
+        _segments = new SegmentServices(disk, options, policy, group => FaultFound?.Invoke(group));
         _checkpointFile = recovery.CheckpointFile;
         _checkpoint = recovery.Checkpoint;
         _recovered = new ConcurrentDictionary<GroupId, RecoveredChannel>(recovery.Channels);

@@ -17,8 +17,8 @@ public sealed record StorageOptions
     /// <summary>The newest format level that this server knows. Default <see cref="NewestLevel"/>; tests use their own levels.</summary>
     public int Level { get; init; } = NewestLevel;
 
-    /// <summary>A store below this format level refuses to open on damage, whatever the policy: it has no peers that could repair it. Default 1.</summary>
-    public int ReportsDamageFrom { get; init; } = 1;
+    /// <summary>A store for which this is false refuses damage, whatever the policy: no peer could repair it. Default null, so that the policy holds.</summary>
+    public Func<StoreSurvey, bool>? HasHadPeers { get; init; }
 
     /// <summary>The journal moves on to a new file at this size, in bytes. Default 64 MiB.</summary>
     public long JournalFileBytes { get; init; } = 64 << 20;

@@ -31,18 +31,14 @@ public sealed record StoreSurvey(SiloIdentity Identity, int Level, bool HasChann
 
         var identity = IdentityFile.Read(disk, static _ => { })
             ?? throw new StorageCorruptException("IDENT.a", 0, "neither copy of the server's identity can be read");
-        if (!identity.IsFormatted)
-        {
-            return null;
-        }
+        return identity.IsFormatted ? Of(identity, new StoreRecovery(disk, identity, DamagePolicy.Report, static _ => { })) : null;
+    }
 
-        var recovery = new StoreRecovery(disk, identity, DamagePolicy.Report, static _ => { });
-        return new StoreSurvey(
-            identity.Identity, identity.Level, recovery.MayLackGroups || recovery.Groups.Exists(static group => group.Group != GroupId.Metadata))
+    internal static StoreSurvey Of(StoredIdentity identity, StoreRecovery recovery) =>
+        new(identity.Identity, identity.Level, recovery.MayLackGroups || recovery.Groups.Exists(static group => group.Group != GroupId.Metadata))
         {
             Metadata = recovery.Groups.Find(static group => group.Group == GroupId.Metadata),
         };
-    }
 
     /// <summary>Marks the store as given up, so that a crash while its files are deleted leaves nothing that looks like damage.</summary>
     public void GiveUp(IDisk disk) => IdentityFile.Write(disk, new StoredIdentity(Identity with { Epoch = Identity.Epoch + 1 }, IsFormatted: false, 1, []));

@@ -30,6 +30,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
     private StoreLocation? _place;
     private WebApplication? _server;
     private bool _hasStarted;
+    private bool _mayBeKnown = true;
 
     /// <param name="options">The options of the server.</param>
     /// <param name="loaded">The result of loading the options, with warnings and host configuration.</param>
@@ -73,7 +74,9 @@ public class BayouServer : IHostedService, IAsyncDisposable
         {
             RunningNatsServer.RequireFreePorts(_options);
             var takeover = new StoreTakeover(_options, TakeoverLog.To(_logging.CreateLogger(ServerHost.LogCategory)));
+            var missing = new MissingFolders(_options.Streaming.Directory);
             await Task.Run(() => takeover.RunAtStartAsync(found, cancellationToken), cancellationToken);
+            _place.NoteTakeover(missing);
         }
 
         var store = await _place.OpenAsync(Stop);
@@ -87,13 +90,20 @@ public class BayouServer : IHostedService, IAsyncDisposable
         {
             // There is no host that would close the store.
             store.Dispose();
-            RemoveUnusedStore();
+            RemoveUnusedStore(mayBeKnown: false);
             throw;
         }
 
         _place.Notes.WriteTo(_server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
-        await ServerHost.StartAsync(_server, _loaded.Warnings, tooFew, cancellationToken);
-        _hasStarted = true;
+        try
+        {
+            await ServerHost.StartAsync(_server, _loaded.Warnings, tooFew, cancellationToken);
+            _hasStarted = true;
+        }
+        finally
+        {
+            _mayBeKnown = ServerHost.MayBeKnown(_server, options);
+        }
     }
 
     /// <inheritdoc/>
@@ -108,7 +118,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
             await _server.DisposeAsync();
             if (!_hasStarted)
             {
-                RemoveUnusedStore();
+                RemoveUnusedStore(_mayBeKnown);
             }
         }
 
@@ -119,15 +129,15 @@ public class BayouServer : IHostedService, IAsyncDisposable
     internal static IDatabaseDriver? DriverIn(IEnumerable<ServerFeature> features) =>
         features.Select(static feature => feature.Databases).FirstOrDefault(static driver => driver is not null);
 
-    private void RemoveUnusedStore()
+    private void RemoveUnusedStore(bool mayBeKnown)
     {
         try
         {
-            _place!.RemoveIfUnused();
+            _place!.RemoveIfUnused(mayBeKnown);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            ServerLog.StoreNote(_logging.CreateLogger(ServerHost.LogCategory), $"The empty store of the failed start stays: {exception.Message}");
+            ServerLog.StoreNote(_logging.CreateLogger(ServerHost.LogCategory), $"The new store of the failed start stays: {exception.Message}");
         }
     }
 

@@ -99,7 +99,7 @@ internal static class CommonServices
     /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>
     public static IServiceCollection AddPages(this IServiceCollection services, ServerOptions options)
     {
-        services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
+        services.AddSingleton<ListeningFailure>().AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
         services.AddMetrics().AddSingleton<StorageMetrics>().AddHealthPages();
         if (options.Peers is not null && options.Role == ServerRole.Server)
         {

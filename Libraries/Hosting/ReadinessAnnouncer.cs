@@ -22,6 +22,7 @@ internal sealed class ReadinessAnnouncer(
     IHostApplicationLifetime application,
     ConfigReloader reloader,
     ILoggerFactory loggers,
+    ListeningFailure? failure = null,
     RouteMesh? mesh = null,
     UplinkClient? uplink = null,
     bool standsBy = false) : IHostedLifecycleService
@@ -81,8 +82,9 @@ internal sealed class ReadinessAnnouncer(
         {
             await AnnounceListenersAsync(stopping);
         }
-        catch (IOException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
+            failure?.Reason = exception;
             application.StopApplication();
             throw;
         }
@@ -147,4 +149,10 @@ internal sealed class ReadinessAnnouncer(
 
         ServerLog.ServerReady(_server);
     }
+}
+
+/// <summary>Tells a stop by the <see cref="ReadinessAnnouncer"/> from one that was asked for. It needs no service, since any may have failed.</summary>
+internal sealed class ListeningFailure
+{
+    public Exception? Reason { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 }

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Settings;
@@ -85,6 +86,10 @@ internal static class ServerHost
         // Done after the start, since it takes time that no client should wait for.
         AnswerPools.Limit();
     }
+
+    /// <summary>Whether a client or another server may have had an answer from the store of a server whose start has failed.</summary>
+    public static bool MayBeKnown(WebApplication server, ServerOptions options) =>
+        options.Peers is not null || server.Services.GetRequiredService<StreamingService>().Serving.IsCompleted;
 
     /// <summary>Adds the store, the replicas on it, and the check of its files.</summary>
     private static IServiceCollection AddReplication(this IServiceCollection services, ServerOptions options, ISiloStore store, Action<Exception> fail)

@@ -1,5 +1,4 @@
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Metadata;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
@@ -123,7 +122,7 @@ internal static class StoreChoice
 
     /// <summary>Whether a store has had peers. A server alone founds a cluster too, whose id follows from its own.</summary>
     private static bool IsMember(StoreSurvey survey, PeerOptions peers) =>
-        (survey.Level >= FormatLevels.Growth && !MetadataReplica.HasAlwaysBeenAlone(survey.Metadata))
+        DirectoryLocation.HasGrown(survey)
         || (!peers.ByRoutes && survey.Identity.Cluster != Guid.Empty && survey.Identity.Cluster != LoneCluster.IdOf(survey.Identity.Silo));
 
     private static bool HasStore(string directory) => StagedStore.Exists(directory) || TakeoverNote.Exists(directory);

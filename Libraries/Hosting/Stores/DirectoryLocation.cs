@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Metadata;
 using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Storage;
@@ -9,16 +10,22 @@ namespace Bayou.Hosting.Stores;
 /// <summary>A store in a data directory or in memory.</summary>
 internal sealed class DirectoryLocation(ServerOptions options, FileBudget files) : StoreLocation
 {
-    /// <summary>The names that the directory had before this start made a store in it; null if it has made none.</summary>
+    /// <summary>The names that the directory had before this start made a store in it; null unless it has made an empty one.</summary>
     private HashSet<string>? _before;
     private MissingFolders? _missing;
+    private bool _hasTakenOver;
     private bool _isGone;
 
     /// <inheritdoc cref="LoadResult.MayDeferStore"/>
     public bool MayDefer { get; init; }
 
     /// <summary>The other servers of a fault tolerance group wait for this very store.</summary>
-    public override bool HasNewStore => _before is not null && options.Streaming.FaultToleranceGroup.Length == 0;
+    public override bool HasNewStore => (_before is not null || _hasTakenOver) && options.Streaming.FaultToleranceGroup.Length == 0;
+
+    /// <summary>Whether a store has had peers in a cluster that routes form. Features raise the level of growth too, so that alone does not tell.</summary>
+    public static bool HasGrown(StoreSurvey survey) => survey.Level >= FormatLevels.Growth && !MetadataReplica.HasAlwaysBeenAlone(survey.Metadata);
+
+    public override void NoteTakeover(MissingFolders missing) => (_hasTakenOver, _missing) = (true, missing);
 
     public override Task<ISiloStore> OpenAsync(Action<Exception> fail)
     {
@@ -37,7 +44,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         return Task.FromResult<ISiloStore>(store);
     }
 
-    public override void RemoveIfUnused()
+    public override void RemoveIfUnused(bool mayBeKnown)
     {
         if (!HasNewStore)
         {
@@ -47,12 +54,21 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         var directory = options.Streaming.Directory;
         using (var disk = new RealDisk(directory))
         {
-            // Other servers may count on a store that has become part of a cluster.
-            if (StoreSurvey.Of(disk) is not { HasChannels: false } survey || (options.Peers is not null && survey.Identity.Cluster != Guid.Empty))
+            if (StoreSurvey.Of(disk) is not { } survey)
             {
                 return;
             }
 
+            // Other servers may count on a store that has become part of a cluster.
+            var isEmpty = !survey.HasChannels && (options.Peers is null || survey.Identity.Cluster == Guid.Empty);
+            if (!isEmpty && (!_hasTakenOver || mayBeKnown))
+            {
+                return;
+            }
+
+            // The note goes first. After a crash it would vouch for a store that has lost the streams.
+            RemoveIfNew(TakeoverNote.Name);
+            disk.SyncDirectory(string.Empty);
             survey.GiveUp(disk);
             foreach (var name in StoreSurvey.EntriesOfEmptyStore.Append(ChoiceNote.Name).Append(CreationNote.Name))
             {
@@ -66,7 +82,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
 
     /// <summary>
     /// Opens the store on a disk, with the sizes that no setting names. Damage that peers can mend is reported to the replicas; a server alone refuses to
-    /// start on it. Where routes form the cluster, a store below the level of growth has never had peers.
+    /// start on it, with routes too.
     /// </summary>
     public SiloStore Open(IDisk disk, StorageOptions sizes, Action<Exception> fail, TimeProvider time) => SiloStore.Open(
         disk,
@@ -75,7 +91,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
             MaxOpenSegments = files.Segments,
             LimitBytes = options.Gateway.JetStream.MaxFileBytes is > 0 and var limit ? limit : long.MaxValue,
             BurstBytes = options.WriteOnceBytes,
-            ReportsDamageFrom = options.Peers is { ByRoutes: true } ? FormatLevels.Growth : 1,
+            HasHadPeers = options.Peers is { ByRoutes: true } ? HasGrown : null,
         },
         fail,
         Notes.Add,
@@ -110,7 +126,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
 
     private void RemoveIfNew(string name)
     {
-        if (_before!.Contains(name))
+        if (_before?.Contains(name) == true)
         {
             return;
         }
@@ -141,7 +157,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     private RealDisk OpenDisk()
     {
         var directory = options.Streaming.Directory;
-        _missing = new MissingFolders(directory);
+        _missing ??= new MissingFolders(directory);
         var hadLock = File.Exists(Path.Combine(directory, RealDisk.LockName));
         var disk = new RealDisk(directory, isShared: options.Streaming.FaultToleranceGroup.Length > 0, Notes.Add);
         StagedStore.Finish(directory, disk);

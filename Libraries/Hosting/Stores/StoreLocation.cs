@@ -23,12 +23,19 @@ internal abstract class StoreLocation : IDisposable
     /// <summary>Whether no other server has the store open; a standby server polls this.</summary>
     public abstract Task<bool> IsFreeAsync(CancellationToken cancellation);
 
-    /// <summary>Whether <see cref="OpenAsync"/> has made a store that <see cref="RemoveIfUnused"/> may remove.</summary>
+    /// <summary>Whether this start has made a store that <see cref="RemoveIfUnused"/> may remove.</summary>
     public virtual bool HasNewStore => false;
 
-    /// <summary>Removes the store that a failed start has made, if nothing was stored in it. The store must be closed.</summary>
+    /// <summary>Notes that this start has taken part in a takeover.</summary>
+    /// <param name="missing">The folders of the store's directory that did not exist before.</param>
+    public virtual void NoteTakeover(MissingFolders missing)
+    {
+    }
+
+    /// <summary>Removes the store that a failed start has made, if it has nothing but what that start has taken over. The store must be closed.</summary>
+    /// <param name="mayBeKnown">Whether a client or another server may have had an answer from the store.</param>
     /// <exception cref="IOException">The store is still open, or cannot be removed.</exception>
-    public virtual void RemoveIfUnused()
+    public virtual void RemoveIfUnused(bool mayBeKnown)
     {
     }
 

@@ -25,9 +25,9 @@ internal static class TakeoverChoice
         var isNew = isInFiles && !StagedStore.Exists(directory);
         if (options.Gateway.JetStream.StoreDirectory is not { } source)
         {
-            if (isNew && directory == new StreamingOptions().Directory)
+            if (isInFiles && !TakeoverNote.Exists(directory))
             {
-                WarnOfDefaultDirectory(warn);
+                LookAtDefaultDirectory(refuses: isNew && directory == new StreamingOptions().Directory, warn);
             }
 
             return null;
@@ -65,21 +65,29 @@ internal static class TakeoverChoice
         return null;
     }
 
-    /// <summary>No refusal, since every nats-server of the machine that has no <c>store_dir</c> uses that directory.</summary>
-    private static void WarnOfDefaultDirectory(Action<string> warn)
+    /// <summary>
+    /// Every nats-server of the machine that has no <c>store_dir</c> uses that directory, and any user can write there. So its streams are not taken over
+    /// unasked, and stop no server that has a store, or was told where to make one.
+    /// </summary>
+    private static void LookAtDefaultDirectory(bool refuses, Action<string> warn)
     {
         var usual = Path.Combine(Path.GetTempPath(), "nats");
-        var advice = $"If they are this server's, stop it before it stores anything, and set store_dir: \"{usual}\"";
+        var advice = $"To take them over into a new store, set store_dir: \"{usual}\". If they are another server's, name this server's directory in store_dir";
+        LocalFiles? unread;
         try
         {
-            if (LocalFiles.Find(usual) is { } files)
-            {
-                warn($"The streams of nats-server in {files.Name} are not read: the configuration has no store_dir. {advice}");
-            }
+            unread = LocalFiles.Find(usual);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             warn($"A nats-server without store_dir may have left streams in {usual}, which this user cannot read. {advice}");
+            return;
+        }
+
+        if (unread is not null)
+        {
+            var line = $"The streams of nats-server in {unread.Name} are not read: the configuration has no store_dir. {advice}";
+            warn(refuses ? throw new IOException(line) : line);
         }
     }
 }

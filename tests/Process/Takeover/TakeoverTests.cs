@@ -56,6 +56,27 @@ public sealed class TakeoverTests
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task Start_that_fails_after_its_takeover_leaves_no_store_and_the_next_one_has_the_later_messages()
+    {
+        using var site = new Site();
+        await (await FillAsync(site, count: 1)).DisposeAsync();
+        site.Configure(more: $"ports_file_dir: \"{site.Store}/missing\"");
+        await using (var failed = site.BeginBayou())
+        {
+            Assert.Equal(1, await failed.ExitAsync());
+            Assert.Contains("Took over 1 streams", failed.Log, StringComparison.Ordinal);
+            Assert.Contains($"{site.Store}/missing/", failed.Log, StringComparison.Ordinal);
+            Assert.Equal(["jetstream"], Directory.GetFileSystemEntries(site.Store).Select(Path.GetFileName));
+        }
+
+        site.Configure();
+        await (await FillAsync(site, count: 2)).DisposeAsync();
+        await using var bayou = await site.StartBayouAsync();
+        Assert.Equal(3, await CountAsync(site));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Standby_takes_over_when_the_server_that_had_the_directory_has_made_no_store()
     {
         using var site = new Site();

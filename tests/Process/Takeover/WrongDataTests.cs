@@ -88,17 +88,37 @@ public sealed class WrongDataTests
     }
 
     [Fact]
-    public async Task First_start_without_store_dir_names_the_streams_in_the_default_directory_of_nats_server()
+    public async Task Streams_in_the_default_directory_of_nats_server_refuse_a_first_start_and_no_later_one()
     {
         using var site = new Site();
-        var (launch, usual) = (site.Launch, Path.Combine(site.Launch.Directory, "nats"));
-        LeaveStreams(usual);
+        var (launch, usual) = (site.Launch with { Wrapper = ["env", $"TMPDIR={site.Launch.Directory}"] }, Path.Combine(site.Launch.Directory, "nats"));
         await File.WriteAllTextAsync(
             site.Configuration,
             $"listen: '127.0.0.1:{site.Port}', http: '127.0.0.1:{site.MonitoringPort}', jetstream: true",
             TestContext.Current.CancellationToken);
-        await using var server = await ServerProcess.StartAsync(launch with { Wrapper = ["env", $"TMPDIR={launch.Directory}"] });
-        Assert.Contains($"set store_dir: \"{usual}\"", server.Log, StringComparison.Ordinal);
+        var account = LeaveStreams(usual);
+        Assert.Contains($"set store_dir: \"{usual}\"", await RefusalOfAsync(launch), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(FormerOf(site)));
+
+        Directory.Delete(account, recursive: true);
+        await (await ServerProcess.StartAsync(launch)).DisposeAsync();
+        LeaveStreams(usual);
+        await using var server = await ServerProcess.StartAsync(launch);
+        Assert.Contains($"{usual}/jetstream are not read", server.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Damaged_store_that_never_had_peers_is_refused_with_routes_too()
+    {
+        await using var fleet = new Fleet(1);
+        var site = fleet.Sites[0];
+        var alone = await fleet.KeepAsync(site.StartBayouAsync());
+        await CreateStreamAsync(site, replicas: 1);
+        await alone.StopAsync();
+
+        Array.ForEach(Directory.GetDirectories(Path.Combine(site.Store, "seg")), static folder => Directory.Delete(folder, recursive: true));
+        site.Configure(more: fleet.Member(0, "here", ..));
+        Assert.Contains("the segment is missing", await RefusalOfAsync(site.Launch), StringComparison.Ordinal);
     }
 
     /// <summary>After a stop the silos are in the checkpoint, and after a kill in the journal.</summary>

@@ -1,12 +1,16 @@
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Snapshots;
+using Bayou.Hosting;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
 using Bayou.Import;
 using Bayou.Import.JetStream;
 using Bayou.TestKit;
 using Bayou.Unit.Silo;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using static Bayou.Unit.Import.NatsFiles;
 
@@ -139,6 +143,32 @@ public sealed class StoreTakeoverTests : IDisposable
     }
 
     [Fact]
+    public async Task ServerThatCannotBeBuilt_LeavesNothingOfItsTakeover()
+    {
+        Save(Stream(), "nats");
+        var loaded = Loading.LoadArguments("-a", "127.0.0.1", "-p", "-1", "-js", "-sd", _directory.File("nats"), "-dir", _directory.File("a/b"));
+        var broken = new ServerFeature("Broken", static (_, _) => throw new NotSupportedException());
+        await using var server = new BayouServer(loaded.Options!, loaded, NullLoggerFactory.Instance, [broken]);
+        await Assert.ThrowsAsync<NotSupportedException>(() => server.StartAsync(TestContext.Current.CancellationToken));
+        Assert.Equal([_directory.File("nats")], Directory.GetFileSystemEntries(_directory.Path));
+    }
+
+    [Fact]
+    public async Task StartThatFailsAfterItHasServed_KeepsTheStoreOfItsTakeover()
+    {
+        Save(Stream(), "nats");
+        var loaded = Loading.LoadArguments("-a", "127.0.0.1", "-p", "-1", "-js", "-sd", _directory.File("nats"));
+        var late = new ServerFeature("Late", static (builder, _) => builder.Services.AddHostedService<LateFailure>());
+        await using (var server = new BayouServer(loaded.Options!, loaded, NullLoggerFactory.Instance, [late]))
+        {
+            await Assert.ThrowsAsync<NotSupportedException>(() => server.StartAsync(TestContext.Current.CancellationToken));
+            await server.StopAsync(TestContext.Current.CancellationToken);
+        }
+
+        Assert.True(StagedStore.Exists(_directory.File("nats")));
+    }
+
+    [Fact]
     public async Task DirectoryOfAKilledRestore_TakesNoTakeover()
     {
         var files = Save(Stream(), "nats");
@@ -198,4 +228,12 @@ public sealed class StoreTakeoverTests : IDisposable
     private Task RunAsync(NatsFiles files, string settings = "jetstream {}", TakeoverOccasion occasion = TakeoverOccasion.Start, StagedStore? target = null) =>
         new StoreTakeover(Loading.Options(settings), new TakeoverLog(_log.Add, _log.Add))
             .RunAsync([files], target, occasion, TestContext.Current.CancellationToken);
+
+    /// <summary>The host goes on with the start of the other services, and throws when they have all started.</summary>
+    private sealed class LateFailure : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => Task.FromException(new NotSupportedException());
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
 }

@@ -1,7 +1,6 @@
-using Bayou.Hosting.Stores;
 using Bayou.Import.JetStream;
 
-namespace Bayou.Hosting.Takeover;
+namespace Bayou.Hosting.Stores;
 
 /// <summary>
 /// A file beside the store. Its first line says in which state the files of nats-server were when they were taken over, and its second one which cluster
@@ -9,7 +8,7 @@ namespace Bayou.Hosting.Takeover;
 /// </summary>
 internal static class TakeoverNote
 {
-    private const string Name = "TAKEOVER";
+    public const string Name = "TAKEOVER";
 
     public static bool Exists(string directory) => File.Exists(StagedStore.PathOf(directory, Name));
 
