@@ -85,7 +85,11 @@ public sealed class JetStreamGateway : IDisposable
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, settings, streaming, counts, identity, time);
         Administration = new StreamAdministration(accounts, _catalog, Find, time);
         OtherHomes = new OtherHomes(SuperCluster, accounts, account => new MovingStreams(Find(account).Streams, grains, time), grains);
-        RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time) { SuperCluster = SuperCluster };
+        RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time)
+        {
+            SuperCluster = SuperCluster,
+            Options = () => settings.Options,
+        };
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas, time);
         mesh?.Receiver = SuperCluster is null ? null : new HomeService(SuperCluster, _catalog, accounts, Find, replicas, logger);

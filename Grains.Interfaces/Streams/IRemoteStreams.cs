@@ -11,20 +11,23 @@ public interface IRemoteStreams
     /// <summary>The totals of an account in the other clusters of the super-cluster.</summary>
     Task<AccountUsage[]> SumElsewhereAsync(string account);
 
+    /// <summary>The <c>site</c> for the names of a new copy's consumers. It is 0 unless this is a leaf without a domain.</summary>
+    ulong NumberSite(StreamSettings stream);
+
     /// <summary>Makes the reader of an origin with <see cref="StreamSource.External"/>, or in another cluster.</summary>
-    IExternalReader OpenExternal(StreamSettings stream, StreamSource origin);
+    IExternalReader OpenExternal(StreamSettings stream, StreamSource origin, ulong site);
 
     /// <summary>The consumers by which a stream reads its origins, where acks remove messages there.</summary>
-    OriginConsumers NameConsumers(StreamSettings stream);
+    OriginConsumers NameConsumers(StreamSettings stream, ulong site);
 
     /// <summary>Deletes a consumer at its origin; false while it has to keep messages for its successors.</summary>
-    /// <param name="stream">The stream that has read by it.</param>
+    /// <param name="stream">The key of the stream that has read by it.</param>
     /// <param name="consumer">The consumer, which need not exist.</param>
     /// <param name="successors">The consumers by which the stream reads that origin now.</param>
     /// <param name="isOverdue">Whether the successors have had time to be made, so that this consumer may be what keeps them out.</param>
     /// <param name="end">Ends the wait for the origin.</param>
     /// <exception cref="IOException">The origin does not answer, or refuses.</exception>
-    Task<bool> TryRemoveConsumerAsync(StreamSettings stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end);
+    Task<bool> TryRemoveConsumerAsync(string stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end);
 
     /// <summary>An account's streams on the server that this one is to replace, as a connection to that server shows them.</summary>
     IOldAccount OpenOld(string account, IRemoteConnection connection);

@@ -78,6 +78,9 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     /// <summary>The state as of everything applied so far. Only on the group's worker, or before the replica has begun.</summary>
     internal MetadataStateMachine Machine => _machine;
 
+    /// <inheritdoc cref="MetadataStateMachine.Consumers"/>
+    internal ConsumerRows Consumers => _machine.Consumers;
+
     /// <summary>Reads the metadata as of everything applied so far on this silo.</summary>
     public Task<T> QueryAsync<T>(Func<MetadataStateMachine, T> read) => _replica.QueryAsync(() => read(_machine));
 

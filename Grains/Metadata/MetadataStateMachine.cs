@@ -64,6 +64,9 @@ public sealed class MetadataStateMachine
     /// <summary>The rows with the lists of other clusters. Any thread.</summary>
     internal DirectoryRows Directory { get; } = new();
 
+    /// <summary>The rows with the consumers of mirrors and sources. Any thread.</summary>
+    internal ConsumerRows Consumers { get; } = new();
+
     /// <summary>The keys of the rows with <see cref="RecreationPrefix"/>.</summary>
     internal IReadOnlyCollection<string> Recreations => _recreations;
 
@@ -216,6 +219,7 @@ public sealed class MetadataStateMachine
         Level = Math.Max(1, (int)state.Level);
         _rows.Clear();
         _recreations.Clear();
+        Consumers.Clear();
         foreach (var row in state.Rows)
         {
             Keep(row.Key, new MetadataRow(row.Version, row.Value.Memory));
@@ -444,6 +448,7 @@ public sealed class MetadataStateMachine
     private void Keep(string key, MetadataRow row)
     {
         _rows[key] = row;
+        Consumers.Follow(key, row);
         if (key.StartsWith(RecreationPrefix, StringComparison.Ordinal))
         {
             _recreations.Add(key);
@@ -464,6 +469,7 @@ public sealed class MetadataStateMachine
 
         _rows.Remove(command.Key);
         _recreations.Remove(command.Key);
+        Consumers.Follow(command.Key, row: null);
         return MetadataResult.Of(0);
     }
 

@@ -1,6 +1,7 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Jobs;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Streams;
 using Bayou.Records.Jobs;
 using Bayou.Records.Retries;
@@ -11,6 +12,7 @@ namespace Bayou.Grains.MirrorsAndSources;
 /// <summary>
 /// Notes in a stream's log which consumers it has at external origins, and deletes those that its settings no longer name. Left there, they would keep messages
 /// for ever, or block their successors. An origin may be gone for good, so this job does not count as standing while it waits for one.
+/// The log goes with backups and moves. A row of the metadata repeats the list, since only that outlasts the stream: see <see cref="DeletedCopyJob"/>.
 /// </summary>
 /// <param name="channel">The copying stream's replica.</param>
 /// <param name="stream">Its settings.</param>
@@ -22,49 +24,67 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
     /// <summary>A successor that does not exist after this time, although its origin answers, is being refused.</summary>
     private static readonly TimeSpan SuccessorTime = TimeSpan.FromSeconds(10);
 
-    private readonly Backoff _pauses = new(CallTimes.Of(services.Time).JobPause, CallTimes.Of(services.Time).JobPause * 30);
+    private readonly Backoff _pauses = CreatePauses(services.Time);
 
     /// <summary>Since when each consumer has waited for its successors.</summary>
     private Dictionary<OriginConsumer, long> _waiting = [];
 
-    public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
-    {
-        var named = services.Remote.NameConsumers(stream);
-
-        // The empty query waits until the entries of earlier leaders are applied.
-        await Channel.QueryStreamAsync(static _ => true);
-        var known = await Channel.QueryAsync(machine => ConsumerMarks.Read(machine.Sources, named.Owner));
-
-        // Earlier versions and nats-server keep no marks, and may have left a consumer under its other name.
-        OriginConsumer[] added = [.. named.Used.Where(one => !known.GetValueOrDefault(one)).Union(named.Former.Where(one => !known.ContainsKey(one)))];
-        await MarkAsync(named.Owner, added, mayExist: true);
-        var stale = known.Where(static one => one.Value).Select(static one => one.Key).Union(added).Except(named.Used).Except(named.Idle).ToList();
-        var successors = named.Used.GroupBy(static one => (one.Api, one.Origin), static one => one.Name)
-            .ToDictionary(static names => names.Key, static names => names.ToArray());
-        var results = await Task.WhenAll(stale.Select(one => TryRemoveAsync(one, successors.GetValueOrDefault((one.Api, one.Origin), []), end)));
-        var outcomes = stale.Zip(results).ToLookup(static one => one.Second, static one => one.First);
-        await MarkAsync(named.Owner, [.. outcomes[true]], mayExist: false);
-        _waiting = outcomes[false].ToDictionary(static one => one, one => _waiting.GetValueOrDefault(one, services.Time.GetTimestamp()));
-        return outcomes[true].Count() == stale.Count;
-    }
-
-    public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(_pauses.Next(), time, end);
-
-    public override void LogStanding(string reason) => LogTrouble(services.Logger, stream.Name, reason);
+    public static Backoff CreatePauses(TimeProvider time) => new(CallTimes.Of(time).JobPause, CallTimes.Of(time).JobPause * 30);
 
     /// <summary>False while the consumer waits for its successors, and null if its origin cannot be asked.</summary>
-    private async Task<bool?> TryRemoveAsync(OriginConsumer consumer, string[] successors, CancellationToken end)
+    public static async Task<bool?> TryRemoveAsync(
+        FeedServices services, string stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end)
     {
-        var isOverdue = _waiting.TryGetValue(consumer, out var since) && services.Time.GetElapsedTime(since) >= SuccessorTime;
         try
         {
             return await services.Remote.TryRemoveConsumerAsync(stream, consumer, successors, isOverdue, end);
         }
         catch (IOException exception)
         {
-            LogKept(services.Logger, stream.Name, consumer.Name, consumer.Origin, exception.Message);
+            LogKept(services.Logger, stream, consumer.Name, consumer.Origin, exception.Message);
             return null;
         }
+    }
+
+    public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+    {
+        var named = services.Remote.NameConsumers(stream, await SiteMark.FindAsync(Channel, stream, services));
+        var known = await Channel.QueryAsync(machine => ConsumerMarks.Read(machine.Sources, named.Owner));
+
+        // Earlier versions and nats-server keep no marks, and may have left a consumer under its other name. The row may be a deleted stream's.
+        var unknown = named.Former.Union(services.Host.Metadata.Consumers.Read(stream.Name, named.Owner).Consumers).Where(one => !known.ContainsKey(one));
+        OriginConsumer[] added = [.. named.Used.Where(one => !known.GetValueOrDefault(one)).Union(unknown)];
+        await MarkAsync(named.Owner, added, mayExist: true);
+        OriginConsumer[] possible = [.. known.Where(static one => one.Value).Select(static one => one.Key).Union(added)];
+        await TryListAsync(named.Owner, possible);
+
+        var stale = possible.Except(named.Used).Except(named.Idle).ToList();
+        var successors = named.Used.GroupBy(static one => (one.Api, one.Origin), static one => one.Name)
+            .ToDictionary(static names => names.Key, static names => names.ToArray());
+        var results = await Task.WhenAll(
+            stale.Select(one => TryRemoveAsync(services, stream.Name, one, successors.GetValueOrDefault((one.Api, one.Origin), []), IsOverdue(one), end)));
+        var outcomes = stale.Zip(results).ToLookup(static one => one.Second, static one => one.First);
+        await MarkAsync(named.Owner, [.. outcomes[true]], mayExist: false);
+        _waiting = outcomes[false].ToDictionary(static one => one, one => _waiting.GetValueOrDefault(one, services.Time.GetTimestamp()));
+        return await TryListAsync(named.Owner, [.. possible.Except(outcomes[true])]) && outcomes[true].Count() == stale.Count;
+    }
+
+    public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(_pauses.Next(), time, end);
+
+    public override void LogStanding(string reason) => LogTrouble(services.Logger, stream.Name, reason);
+
+    [LoggerMessage(2041, LogLevel.Warning, "Stream {Stream} cannot note its consumers at other streams, retrying: {Trouble}")]
+    public static partial void LogTrouble(ILogger logger, string stream, string trouble);
+
+    private bool IsOverdue(OriginConsumer consumer) => _waiting.TryGetValue(consumer, out var since) && services.Time.GetElapsedTime(since) >= SuccessorTime;
+
+    /// <summary>Makes the stream's row list these consumers; false if this server's copy of the row was not the newest.</summary>
+    private async Task<bool> TryListAsync(string owner, OriginConsumer[] consumers)
+    {
+        var metadata = services.Host.Metadata;
+        var (version, listed) = metadata.Consumers.Read(stream.Name, owner);
+        return (consumers is [] ? version == 0 : consumers.ToHashSet().SetEquals(listed))
+            || await ConsumerRows.TryWriteAsync(metadata, stream.Name, version, owner, consumers);
     }
 
     private async Task MarkAsync(string owner, OriginConsumer[] consumers, bool mayExist)
@@ -74,9 +94,6 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
             await Channel.LogSourcesAsync(tail => tail.Sources.Restore(Array.ConvertAll(consumers, one => ConsumerMarks.Write(owner, one, mayExist))));
         }
     }
-
-    [LoggerMessage(2041, LogLevel.Warning, "Stream {Stream} cannot note its consumers at other streams, retrying: {Trouble}")]
-    private static partial void LogTrouble(ILogger logger, string stream, string trouble);
 
     [LoggerMessage(2042, LogLevel.Debug, "Stream {Stream} cannot delete its former consumer {Consumer} of {Origin} yet: {Trouble}")]
     private static partial void LogKept(ILogger logger, string stream, string consumer, string origin, string trouble);

@@ -2,6 +2,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Jobs;
 using Bayou.Grains.Replicas;
+using Bayou.Records;
 using Bayou.Records.Jobs;
 using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
@@ -10,7 +11,11 @@ namespace Bayou.Grains.MirrorsAndSources;
 
 /// <summary>Services that all mirrors and sources share.</summary>
 internal sealed record FeedServices(
-    ReplicaHost Host, IGrainFactory Grains, IReadOnlyList<IReceiverProtocol> Protocols, IRemoteStreams Remote, TimeProvider Time, ILogger Logger);
+    ReplicaHost Host, IGrainFactory Grains, IReadOnlyList<IReceiverProtocol> Protocols, IRemoteStreams Remote, TimeProvider Time, ILogger Logger)
+{
+    /// <summary>When this server started, in Unix nanoseconds.</summary>
+    public long Started { get; } = UnixTime.ToNanoseconds(Time.GetUtcNow());
+}
 
 /// <summary>Runs the feed of one origin. An origin that comes to this cluster or leaves it needs another kind of reader, and so another job.</summary>
 internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings stream, StreamSource origin, int place, bool isElsewhere, FeedServices services)
@@ -47,7 +52,7 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
 
     public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
     {
-        var (reader, feed) = _open ??= Open(status);
+        var (reader, feed) = _open ??= Open(status, await SiteMark.FindAsync(Channel, stream, services));
         try
         {
             while (!end.IsCancellationRequested && !feed.IsOutdated)
@@ -76,7 +81,7 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
         }
     }
 
-    /// <summary>Closes the reader of an external origin. If the stream is gone, the origin is told so, since no log is left to note that.</summary>
+    /// <summary>Closes the reader of an external origin. If the stream is gone, the origin is told so at once, in case it can hear.</summary>
     public override async Task CloseAsync()
     {
         await using var external = _open?.Reader.External;
@@ -95,12 +100,12 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
 
     private ulong? FindOriginVersion() => IsExternal ? null : services.Host.Registry.Streams.Find(origin.KeyBeside(stream.Name))?.Version;
 
-    private (UpstreamReader, UpstreamFeed) Open(JobStatus status)
+    private (UpstreamReader, UpstreamFeed) Open(JobStatus status, ulong site)
     {
         var protocols = services.Protocols;
         var reader = new UpstreamReader(stream.Name, origin, services.Grains, services.Time, SuitsCopies, Note)
         {
-            External = IsExternal ? services.Remote.OpenExternal(stream, origin) : null,
+            External = IsExternal ? services.Remote.OpenExternal(stream, origin, site) : null,
         };
         UpstreamFeed feed = stream.Mirror is null
             ? new SourceFeed(Channel, stream, reader, services.Time, protocols.Any(protocol => protocol.DeduplicatesSources(stream)))

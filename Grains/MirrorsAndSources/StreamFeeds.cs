@@ -15,9 +15,6 @@ public sealed partial class StreamFeeds(
 {
     private readonly FeedServices _services = new(host, grains, [.. protocols], remote, time, logger);
 
-    /// <summary>The streams that have had an origin since this server started. One that has lost its last may still have consumers to delete.</summary>
-    private readonly HashSet<string> _copiers = new(StringComparer.Ordinal);
-
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // These two outlast the feeds, because a server that stops still stores messages until it has handed its streams over.
@@ -30,12 +27,17 @@ public sealed partial class StreamFeeds(
     private protected override IEnumerable<Job> ListJobs()
     {
         var streams = Host.Registry.Streams;
-        _copiers.UnionWith(streams.WithFeeds.Select(static stream => stream.Name));
-        _copiers.RemoveWhere(name => streams.Find(name) is null);
         List<Job> jobs = [];
-        foreach (var name in _copiers)
+
+        // A stream that has lost its last origin, or has been deleted, may still have consumers to delete.
+        foreach (var name in streams.WithFeeds.Select(static stream => stream.Name).Union(Host.Metadata.Consumers.Streams, StringComparer.Ordinal))
         {
-            if (streams.Find(name) is { } stream && stream.Allows(StreamUse.Store) && FindLed(stream) is { } channel)
+            var stream = streams.Find(name);
+            if (stream is null && Host.Metadata.IsLeading)
+            {
+                jobs.Add(new DeletedCopyJob(name, _services));
+            }
+            else if (stream is not null && stream.Allows(StreamUse.Store) && FindLed(stream) is { } channel)
             {
                 var elsewhereCount = 0;
                 foreach (var (place, origin) in FeedJob.OriginsOf(stream).Index())

@@ -2,6 +2,7 @@ using Bayou.Grains.Administration;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Jobs;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.RegionMoves.Wire;
 using Bayou.Grains.Replicas;
 using Bayou.Records.Jobs;
@@ -106,6 +107,14 @@ internal sealed partial class MoveJob(ChannelReplica channel, StreamSettings str
         {
             await services.Homes.AnnounceAsync();
             await Task.Delay(StayTime, services.Time, end);
+
+            // The new home reads its origins by the same consumers, so they must not be deleted with the stream.
+            var version = services.Host.Metadata.Consumers.Read(stream.Name, owner: "").Version;
+            if (version > 0 && !await ConsumerRows.TryWriteAsync(services.Host.Metadata, stream.Name, version, owner: "", consumers: []))
+            {
+                return false;
+            }
+
             await ChannelDeletion.DeleteAsync(services.Host, services.Grains, Channel.Name, Channel.Group);
             LogLeft(services.Logger, stream.Name, Move.Cluster);
             return true;

@@ -1,10 +1,13 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.LiveMigration;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -21,11 +24,20 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
     /// <summary>Null for a cluster by itself.</summary>
     public SuperCluster? SuperCluster { get; init; }
 
+    /// <summary>Gives the server's present settings.</summary>
+    public Func<GatewayOptions?> Options { get; init; } = static () => null;
+
     public bool IsElsewhere(string stream) => SuperCluster?.FindHome(stream) is not null;
 
     public Task<AccountUsage[]> SumElsewhereAsync(string account) => SuperCluster?.Usage.SumAsync(account) ?? Task.FromResult<AccountUsage[]>([]);
 
-    public IExternalReader OpenExternal(StreamSettings stream, StreamSource origin)
+    /// <summary>A configured name is preferred, since a leaf that has lost its disk then finds its consumers again.</summary>
+    public ulong NumberSite(StreamSettings stream) => domain is not null || Options() is not { Leaves.Remotes.Count: > 0 } options ? 0
+        : (options.Cluster is { } cluster ? cluster.Name : options.ServerName) is { Length: > 0 } name
+            ? BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name)))
+            : (ulong)stream.Created;
+
+    public IExternalReader OpenExternal(StreamSettings stream, StreamSource origin, ulong site)
     {
         if (origin.External is null)
         {
@@ -35,7 +47,7 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
 
         var account = ChannelKey.Parse(stream.Name).Account;
         var api = Connect(account, origin.External!.Api);
-        var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
+        var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain, site), stored);
 
         // The subjects under which Bayou and nats-server announce the API of a domain.
         string[] announced = [$"{origin.External.Api}.>", $"{origin.External.Api}.CONSUMER.>"];
@@ -43,12 +55,12 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
         return reader;
     }
 
-    public OriginConsumers NameConsumers(StreamSettings stream) => new CopyConsumerNames(stream, domain)
+    public OriginConsumers NameConsumers(StreamSettings stream, ulong site) => new CopyConsumerNames(stream, domain, site)
         .List(origin => origin.External is { Api.Length: > 0 } || (origin.IsLocal && IsElsewhere(origin.KeyBeside(stream.Name))));
 
-    public async Task<bool> TryRemoveConsumerAsync(StreamSettings stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end)
+    public async Task<bool> TryRemoveConsumerAsync(string stream, OriginConsumer consumer, string[] successors, bool isOverdue, CancellationToken end)
     {
-        await using var api = Connect(ChannelKey.Parse(stream.Name).Account, consumer.Api);
+        await using var api = Connect(ChannelKey.Parse(stream).Account, consumer.Api);
         return await new ConsumerRemoval(api, consumer).TryAsync(successors, isOverdue, end);
     }
 

@@ -8,8 +8,9 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 /// <summary>
 /// Names the consumers of one stream at its origins as nats-server would, so that either server goes on with the other's consumer after a migration. A source
 /// has a plain name while no other source has a stream of the same name, and a qualified one otherwise. So an edit of the list can rename its consumer.
+/// Unlike there, a <paramref name="site"/> other than 0 stands in for a missing domain.
 /// </summary>
-internal sealed class CopyConsumerNames(StreamSettings stream, string? domain)
+internal sealed class CopyConsumerNames(StreamSettings stream, string? domain, ulong site)
 {
     /// <summary>The prefix for an origin in another cluster: this server's own API finds its home.</summary>
     public const string OwnApi = "$JS.API";
@@ -49,7 +50,8 @@ internal sealed class CopyConsumerNames(StreamSettings stream, string? domain)
     private OriginConsumer Name(StreamSource origin, bool isQualified)
     {
         var addressed = origin with { External = origin.External ?? new ExternalOrigin(OwnApi, Deliver: "", Id: "") };
-        var name = stream.Mirror is not null ? $"JS_MIRROR_{Owner}" : $"JS_SRC_{SubjectNames.Hash(isQualified ? $"{Owner} {addressed.Key}" : Owner)}";
+        var own = site == 0 || domain is not null ? Owner : SubjectNames.Hash($"{Owner} {site:x}");
+        var name = stream.Mirror is not null ? $"JS_MIRROR_{own}" : $"JS_SRC_{SubjectNames.Hash(isQualified ? $"{own} {addressed.Key}" : own)}";
         return new OriginConsumer(addressed.External.Api, origin.Name, name);
     }
 }

@@ -9,13 +9,13 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 /// Sets up the consumer through which a stream reads an external origin. If acks remove messages there, it must be durable and wait for acks. nats-server 2.14
 /// and Bayou create it themselves when asked for <c>sourcing</c>; for older servers this class does. One caller at a time.
 /// </summary>
-internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, StreamSource origin, string? domain)
+internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, StreamSource origin, string? domain, ulong site)
 {
     private const int NeedsExplicitAcks = 10098;
 
     private static readonly int[] UnknownSourcing = [10025, 10185];
 
-    private readonly string _name = new CopyConsumerNames(stream, domain).Of(origin).Name;
+    private readonly string _name = new CopyConsumerNames(stream, domain, site).Of(origin).Name;
     private bool _isOlder;
     private bool _hasReplacedOlder;
     private RetentionPolicy _retention;

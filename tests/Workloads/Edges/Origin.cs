@@ -50,6 +50,15 @@ internal sealed class Origin(Workload workload, Site site, Account account, stri
     /// <summary>Waits until a stream of interest has a consumer for each copy.</summary>
     public async Task AwaitReadersAsync() => IsRead = NeedsInterest && await AwaitStateAsync(state => (int)state["consumer_count"]! >= Copies.Count);
 
+    /// <summary>Checks that copies which have ended leave no consumer behind.</summary>
+    public async Task AwaitNoReadersAsync()
+    {
+        if (!await AwaitStateAsync(static state => (int)state["consumer_count"]! == 0))
+        {
+            workload.Ledger.Report("origin: keeps the consumer of a copy that has ended", $"{this}: {await _client.CallAsync($"CONSUMER.NAMES.{name}")}");
+        }
+    }
+
     public async Task RunAsync()
     {
         while (await workload.PauseAsync(0.6))

@@ -4,15 +4,19 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Edges;
 
-/// <summary>Leaves that mirror the prices of a centre, which sources their sales. Streams have any retention, and sources come and go.</summary>
+/// <summary>Leaves that mirror the prices of a centre, which sources their sales. Streams have any retention, and sources and copies come and go.</summary>
 public sealed class ShopsWorkload(World world) : Workload(world)
 {
     private const string AllSales = "ALL_SALES";
+    private const int VisitorCount = 6;
 
     private readonly List<Origin> _shops = [];
     private readonly List<Origin> _sourced = [];
     private readonly List<RelayedStream> _copies = [];
     private Origin _prices = null!;
+
+    /// <summary>A stream of a shop whose copies at the centre all end during the storm.</summary>
+    private Origin _visited = null!;
     private RelayedStream _centre = null!;
     private bool _isFiltered;
     private bool _isInDoubt;
@@ -20,6 +24,8 @@ public sealed class ShopsWorkload(World world) : Workload(world)
     public override bool Fits => World.Leaves.Count > 0;
 
     public override double Share => 0.45;
+
+    private static IEnumerable<string> Visitors => Enumerable.Range(1, VisitorCount).Select(static number => $"VISITOR_{number}");
 
     private List<Origin> Origins => [.. _shops, _prices];
 
@@ -39,10 +45,13 @@ public sealed class ShopsWorkload(World world) : Workload(world)
         await Task.WhenAll(_prices.Copies.Select(mirror => mirror.Owner.CreateStreamAsync(Describe(mirror, "mirror", _prices.Describe(_isFiltered)))));
         await _centre.Owner.CreateStreamAsync(DescribeCentre());
         await Task.WhenAll(_sourced.Append(_prices).Select(static origin => origin.AwaitReadersAsync()));
+        _visited = new Origin(this, Random.Pick(World.Leaves), account, "VISITED", "visited", "interest");
+        await _visited.CreateAsync();
+        await Task.WhenAll(Visitors.Select(name => _centre.Owner.CreateStreamAsync(DescribeVisitor(name, [_visited.Describe(_isFiltered)]))));
     }
 
-    public override Task RunAsync() =>
-        Task.WhenAll([EditAsync(), .. Origins.Select(static origin => origin.RunAsync()), .. _copies.Select(static copy => copy.WatchAsync())]);
+    public override Task RunAsync() => Task.WhenAll(
+        [EditAsync(), EndVisitsAsync(), .. Origins.Select(static origin => origin.RunAsync()), .. _copies.Select(static copy => copy.WatchAsync())]);
 
     public override async Task SettleAsync()
     {
@@ -62,6 +71,16 @@ public sealed class ShopsWorkload(World world) : Workload(world)
             await copy.ReadOnAsync();
             copy.Judge();
         }
+
+        foreach (var name in Visitors)
+        {
+            if ((await _centre.Owner.InsistAsync($"STREAM.INFO.{name}"))["config"]?["sources"] is not null)
+            {
+                await _centre.Owner.InsistAsync($"STREAM.DELETE.{name}");
+            }
+        }
+
+        await _visited.AwaitNoReadersAsync();
     }
 
     public override Task CheckRestoredAsync(RestoredBackup backup) =>
@@ -72,10 +91,30 @@ public sealed class ShopsWorkload(World world) : Workload(world)
 
     private JsonObject DescribeCentre() => Describe(_centre, "sources", new JsonArray([.. _sourced.Select(shop => shop.Describe(_isFiltered))]));
 
+    private JsonObject DescribeVisitor(string name, JsonArray sources)
+    {
+        var config = Describe(_centre, "sources", sources);
+        config["name"] = name;
+        return config;
+    }
+
     private RelayedStream Open(string kind, Site site, Account account, string name)
     {
         _copies.Add(new RelayedStream(this, site, account, name, Ledger.Open(kind, $"{name} of {site}", account, Promise.OnceInOrder)));
         return _copies[^1];
+    }
+
+    private async Task EndVisitsAsync()
+    {
+        foreach (var name in Visitors)
+        {
+            var isDeleted = Random.Chance(0.7);
+            if (await PauseAsync(6) && Step(isDeleted ? $"deletes {name}" : $"removes the only source of {name}"))
+            {
+                await _centre.Owner.CallAsync($"STREAM.{(isDeleted ? "DELETE" : "UPDATE")}.{name}", isDeleted ? null : DescribeVisitor(name, []));
+                Ledger.Count("shops: copies that end");
+            }
+        }
     }
 
     private async Task EditAsync()

@@ -91,11 +91,12 @@ internal sealed partial class LeafSession : IDisposable
     public int MaxPayloadBytes => Math.Max(Leaf.LimitPayload(Services.Options.MaxPayloadBytes), LargestAnswerBytes);
 
     /// <summary>
-    /// An outbox may have to fetch a message of its hub, which grows by a third as JSON, and MQTT lists the subjects of its streams there. Such an answer must
-    /// not end the connection.
+    /// A server that this one has dialed does not know the limit here, and would end each connection with the same message of a mirror. An outbox may have to
+    /// fetch such a message, which grows by a third as JSON, and MQTT lists the subjects of its streams there.
     /// </summary>
-    private int LargestAnswerBytes => Leaf.Remote is not null && Services.Options.Mqtt.Domain is not null ? 64 << 20 :
-        Leaf.Remote?.Forward is null ? 0 : ((Leaf.Terms.ServerPayloadBytes is > 0 and < (64 << 20) and var bytes ? bytes : 64 << 20) / 3 * 4) + (64 << 10);
+    private int LargestAnswerBytes => Leaf.Remote is null ? 0
+        : Services.Options.Mqtt.Domain is not null ? 64 << 20
+        : ((Leaf.Terms.ServerPayloadBytes is > 0 and < (64 << 20) and var bytes ? bytes : 64 << 20) / 3 * 4) + (64 << 10);
 
     private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));
 

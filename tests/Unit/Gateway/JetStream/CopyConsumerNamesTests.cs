@@ -19,7 +19,7 @@ public sealed class CopyConsumerNamesTests
         var sources = Enumerable.Range(0, sourceCount).Select(static number => new StreamSource { Name = $"SHOP{number}" }).ToArray();
         var stream = new StreamSettings { Name = "ALL", Sources = sources };
         var before = GC.GetAllocatedBytesForCurrentThread();
-        Array.ForEach(sources, source => new CopyConsumerNames(stream, domain: null).Of(source));
+        Array.ForEach(sources, source => new CopyConsumerNames(stream, domain: null, site: 0).Of(source));
         return (GC.GetAllocatedBytesForCurrentThread() - before) / sourceCount;
     }
 }

@@ -30,7 +30,7 @@ public sealed class ManyOriginsTests
         foreach (var source in sources)
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
-            await using var reader = remote.OpenExternal(stream, source);
+            await using var reader = remote.OpenExternal(stream, source, site: 0);
             bytes += GC.GetAllocatedBytesForCurrentThread() - before;
         }
 

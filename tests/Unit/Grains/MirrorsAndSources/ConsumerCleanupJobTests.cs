@@ -18,6 +18,11 @@ public sealed class ConsumerCleanupJobTests
         var lists = new List<string[]>();
         var remote = Fake.Of<IRemoteStreams>((method, arguments) =>
         {
+            if (method == nameof(IRemoteStreams.NumberSite))
+            {
+                return 0UL;
+            }
+
             if (method == nameof(IRemoteStreams.NameConsumers))
             {
                 return new OriginConsumers("owner", Used: Consumers("new"), Idle: [], Former: Consumers("old"));

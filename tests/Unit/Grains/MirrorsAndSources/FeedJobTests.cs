@@ -5,6 +5,7 @@ using Bayou.Records.Jobs;
 using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
+using Fake = Bayou.Unit.Grains.Streams.RepeatedDeletionTests.Fake;
 
 namespace Bayou.Unit.Grains.MirrorsAndSources;
 
@@ -25,7 +26,8 @@ public sealed class FeedJobTests
         var (standing, times) = (new StandingJobs(), System.Threading.Channels.Channel.CreateUnbounded<DateTimeOffset?>());
         var grains = DispatchProxy.Create<IGrainFactory, Origin>();
         ((Origin)grains).OnRead = () => times.Writer.TryWrite(standing.List().SingleOrDefault()?.Since);
-        var services = new FeedServices(fixture.Host, grains, Protocols: [], Remote: null!, fixture.Time, NullLogger.Instance);
+        var remote = Fake.Of<IRemoteStreams>(static (_, _) => 0UL);
+        var services = new FeedServices(fixture.Host, grains, Protocols: [], remote, fixture.Time, NullLogger.Instance);
         var job = new FeedJob(fixture.Channel, stream, stream.Sources[0], place: 0, isElsewhere: false, services);
         using var stopping = new CancellationTokenSource();
         var running = new JobSupervisor(standing, fixture.Time, jitter: null).RunAsync(() => [job], nextChange: null, stopping.Token);

@@ -1,0 +1,40 @@
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Jobs;
+using Bayou.Grains.Metadata;
+using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
+
+namespace Bayou.Grains.MirrorsAndSources;
+
+/// <summary>
+/// Does the work of <see cref="ConsumerCleanupJob"/> for a stream that has been deleted: it deletes the consumers in the stream's row, and then the row. Runs
+/// on the leader of the metadata. A new stream of the same name takes the row over.
+/// </summary>
+internal sealed class DeletedCopyJob(string stream, FeedServices services) : SiloJob(new(JobKind.Source, stream, Place: -1), version: stream, peer: null)
+{
+    private readonly Backoff _pauses = ConsumerCleanupJob.CreatePauses(services.Time);
+
+    public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
+    {
+        var (metadata, owner) = (services.Host.Metadata, services.Remote.NameConsumers(new StreamSettings { Name = stream }, site: 0).Owner);
+
+        // The list of jobs may have been made while this server was catching up.
+        if (await metadata.FindChannelAsync(StreamChannels.ChannelOf(stream)) is null)
+        {
+            var (version, consumers) = metadata.Consumers.Read(stream, owner);
+            var results = await Task.WhenAll(consumers.Select(one => ConsumerCleanupJob.TryRemoveAsync(services, stream, one, [], isOverdue: false, end)));
+            OriginConsumer[] left = [.. consumers.Where((_, place) => results[place] != true)];
+            if (left is [] || left.Length < consumers.Length)
+            {
+                await ConsumerRows.TryWriteAsync(metadata, stream, version, owner, left);
+            }
+        }
+
+        // The job ends by leaving the list, so that it goes on if the stream has come and gone again meanwhile.
+        return false;
+    }
+
+    public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(_pauses.Next(), time, end);
+
+    public override void LogStanding(string reason) => ConsumerCleanupJob.LogTrouble(services.Logger, stream, reason);
+}
