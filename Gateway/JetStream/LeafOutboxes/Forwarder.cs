@@ -18,8 +18,12 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="time">The clock for timeouts.</param>
 /// <param name="status">Gets the reason why a message is not stored at the hub.</param>
 /// <param name="announce">Gets the sequence of each message that is set aside, and the reason.</param>
-internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvider time, JobStatus status, Action<ulong, string> announce)
+/// <param name="warnOfGuess">Is called whenever the hub's streams cannot be told from those of other leaves.</param>
+internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvider time, JobStatus status, Action<ulong, string> announce, Action warnOfGuess)
 {
+    /// <summary>A nats-server does not answer a leaf whose account has no JetStream. That is assumed after so many requests, which take a minute.</summary>
+    private const int MaxSilences = 12;
+
     /// <summary>The wait for the next ack, before and after the hub has shown that it has read the burst.</summary>
     private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(1);
 
@@ -53,23 +57,31 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>Tells of the last message that was set aside or refused again.</summary>
     private string? _asideReason;
 
+    /// <summary>Whether the hub has to name its streams, since neither a domain nor the settings do.</summary>
+    private bool _needsList;
+
+    /// <summary>The requests for that list that got no answer; null once one was answered.</summary>
+    private int? _silenceCount = 0;
+
     /// <summary>Forwards until <paramref name="end"/> is cancelled.</summary>
     /// <exception cref="IOException">The outbox has been deleted.</exception>
     public async Task RunAsync(HubConnection hub, CancellationToken end)
     {
         _acks.Receiver = HubReceiver.Of(options, hub);
+        _needsList = !_acks.Receiver.IsNamed && hub.ServesApi;
         await using var subscription = await _connection.SubscribeAsync(_acks.Subjects, _acks.Take);
         await _queue.BeginAsync(end);
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
         var requests = new HubRequests(_connection, hub, time);
-        await using var api = new RemoteApi(requests, $"$JS.{_acks.Receiver.Domain}.API", "_INBOX", time) { IsBusyAsync = requests.IsBusyAsync };
+        await using var api = new RemoteApi(requests, _acks.Receiver.Api, "_INBOX", time) { IsBusyAsync = requests.IsBusyAsync };
         var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
         while (true)
         {
             var waiting = await _queue.ReadAsync(end);
-            var outcome = isInDoubt && IsForgotten ? await SearchAsync(search, waiting, end) : new Outcome(0, null);
+            var outcome = new Outcome(0, isInDoubt && waiting is [var first, ..] ? await NameReceiverAsync(new HubStreams(api), first, end) : null);
+            outcome = outcome.Problem is null && isInDoubt && IsForgotten ? await SearchAsync(search, waiting, end) : outcome;
             if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
             {
                 search.End();
@@ -121,11 +133,40 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
     private bool IsForgotten => CanAskHub && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
 
-    /// <summary>The hub's API is reached from a leaf only by its domain.</summary>
-    private bool CanAskHub => _acks.Receiver.Domain is { Length: > 0 };
+    private bool CanAskHub => _acks.Receiver.CanBeAsked;
 
     /// <summary>An owner who allows one message in flight asks for strict order.</summary>
     private bool IsStrict => options.MaxInFlight == 1;
+
+    /// <summary>Has a hub without a domain name its streams, again if one has answered that may be new. Returns why the hub does not.</summary>
+    private async Task<string?> NameReceiverAsync(HubStreams streams, StoredMessage first, CancellationToken end)
+    {
+        try
+        {
+            // The subject of the first message may have left the settings.
+            if (_needsList && (_acks.Receiver.Listed is null || _acks.HasHeardStranger)
+                && await streams.ListAsync([.. options.Subjects, first.Subject], end) is { } names)
+            {
+                (_acks.HasHeardStranger, _silenceCount) = (false, null);
+                _acks.Receiver = _acks.Receiver with { Listed = [.. names.Union(_acks.Receiver.Listed ?? [], StringComparer.Ordinal)] };
+            }
+        }
+        catch (IOException exception)
+        {
+            if (exception is not UnansweredException || ++_silenceCount is not >= MaxSilences)
+            {
+                return $"the hub does not say which streams it has: {exception.Message}";
+            }
+        }
+
+        if (!_acks.Receiver.IsNamed)
+        {
+            _needsList = false;
+            warnOfGuess();
+        }
+
+        return null;
+    }
 
     private async Task EndProbeAsync(HubConnection hub, StoredMessage probe, CancellationToken end)
     {

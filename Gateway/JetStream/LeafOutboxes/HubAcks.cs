@@ -22,6 +22,9 @@ internal sealed class HubAcks(TimeProvider time)
 
     public HubReceiver Receiver { get; set; } = new(Domain: null, Stream: null);
 
+    /// <summary>Is set whenever a stream that is not the receiver answers a message that waits.</summary>
+    public bool HasHeardStranger { get; set; }
+
     public string Subjects => _inbox + "*";
 
     /// <summary>Notes that a message is sent, and returns the subject for its answer.</summary>
@@ -126,6 +129,7 @@ internal sealed class HubAcks(TimeProvider time)
     {
         if (!Receiver.MayHaveSent(ack))
         {
+            HasHeardStranger = true;
             _sent[sequence] = ack.Error is null ? ack : _sent[sequence];
         }
         else if (ack.Error is null)

@@ -9,8 +9,16 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="Stream">The name of the only one; null for any.</param>
 internal sealed record HubReceiver(string? Domain, string? Stream)
 {
+    /// <summary>The streams that a hub without a domain has named as its own; null if it has not been asked, or cannot be.</summary>
+    public string[]? Listed { get; init; }
+
     /// <summary>Whether the streams of other leaves can be told from it.</summary>
-    public bool IsNamed => Domain is { Length: > 0 } || Stream is not null;
+    public bool IsNamed => CanBeAsked || Stream is not null;
+
+    /// <summary>Whether requests under <see cref="Api"/> reach its JetStream.</summary>
+    public bool CanBeAsked => Domain is { Length: > 0 } || Listed is not null;
+
+    public string Api => Domain is { Length: > 0 } ? $"$JS.{Domain}.API" : "$JS.API";
 
     /// <summary>A hub without JetStream only passes messages on, so its greeting does not say where they are stored.</summary>
     public static HubReceiver Of(ForwardOptions options, HubConnection hub) =>
@@ -18,5 +26,6 @@ internal sealed record HubReceiver(string? Domain, string? Stream)
 
     /// <summary>Whether an answer may be the receiver's. A refusal names no domain.</summary>
     public bool MayHaveSent(RemotePubAck ack) =>
-        (Stream is null || Stream == ack.Stream) && (Domain is null || ack.Error is not null || Domain == (ack.Domain ?? ""));
+        (Stream is null || Stream == ack.Stream) && Listed?.Contains(ack.Stream) is not false
+        && (Domain is null || ack.Error is not null || Domain == (ack.Domain ?? ""));
 }

@@ -33,6 +33,26 @@ internal sealed class HubStreams(RemoteApi api)
         return false;
     }
 
+    /// <summary>The streams that may acknowledge the subjects of these patterns; null if the hub may not be asked.</summary>
+    /// <exception cref="IOException">The hub cannot say now.</exception>
+    public async Task<List<string>?> ListAsync(IEnumerable<string> patterns, CancellationToken end)
+    {
+        List<string> all = [];
+        foreach (var pattern in patterns)
+        {
+            // If no stream has a subject, a mapping may lead it to any.
+            var names = await _messages.ListStreamsAsync(pattern, end);
+            if ((names is [] ? await _messages.ListStreamsAsync(">", end) : names) is not { } found)
+            {
+                return null;
+            }
+
+            all.AddRange(found);
+        }
+
+        return all;
+    }
+
     private async Task<bool?> AskAsync(string pattern, CancellationToken end)
     {
         try

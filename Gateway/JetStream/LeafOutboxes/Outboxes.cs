@@ -88,8 +88,17 @@ internal sealed partial class Outboxes(
 
     private Forwarder CreateForwarder(Outbox outbox, LeafRemote remote, JobStatus status)
     {
-        var announcements = new SetAsideLimit();
-        return new Forwarder(outbox, remote.Forward!, services.Time, status, Announce);
+        var (announcements, hasWarned) = (new SetAsideLimit(), false);
+        return new Forwarder(outbox, remote.Forward!, services.Time, status, Announce, WarnOfGuess);
+
+        void WarnOfGuess()
+        {
+            if (!hasWarned)
+            {
+                hasWarned = true;
+                LogUnnamed(logger, remote);
+            }
+        }
 
         void Announce(ulong sequence, string reason)
         {
@@ -122,7 +131,7 @@ internal sealed partial class Outboxes(
     private static partial void LogSetAside(ILogger logger, LeafRemote remote, ulong sequence, string stream, string reason);
 
     [LoggerMessage(3269, LogLevel.Warning,
-        "The hub {Remote} has no JetStream domain, so a stream of another leaf may be taken for the hub's. Name the hub's stream in forward")]
+        "The hub {Remote} has no domain and cannot be asked, so a stream of another leaf may be taken for its own. Name the hub's stream in forward")]
     private static partial void LogUnnamed(ILogger logger, LeafRemote remote);
 
     /// <summary>How far the outbox of one remote has been opened.</summary>
@@ -166,7 +175,6 @@ internal sealed partial class Outboxes(
     {
         private (Outbox Outbox, Forwarder Forwarder)? _open;
         private Task _hubsChanged = Task.CompletedTask;
-        private bool _hasWarned;
 
         public bool HasTried => opening.FirstTry.Task.IsCompleted;
 
@@ -229,12 +237,6 @@ internal sealed partial class Outboxes(
         /// <summary>Forwards until the connection has ended, or another server has become the forwarder.</summary>
         private async Task ForwardAsync(Forwarder forwarder, HubConnection hub, CancellationToken end)
         {
-            if (!_hasWarned && !HubReceiver.Of(remote.Forward!, hub).IsNamed)
-            {
-                _hasWarned = true;
-                LogUnnamed(logger, remote);
-            }
-
             using var turn = CancellationTokenSource.CreateLinkedTokenSource(end);
             var forwarding = forwarder.RunAsync(hub, turn.Token);
             for (var changed = hubs.Changed; hub.IsOurs && !forwarding.IsCompleted; changed = hubs.Changed)

@@ -4,8 +4,8 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>
-/// Judges acks where neither a domain nor a name tells the hub's stream from one of another leaf. Any of them may be the hub's, so a message is stored once
-/// all streams that answer on its subject have it. They are learned from their answers. One caller at a time.
+/// Judges acks where the hub has no domain, cannot be asked for its streams, and the settings name none. Any stream may then be the hub's, so a message is
+/// stored once all streams that answer on its subject have it. They are learned from their answers. One caller at a time.
 /// </summary>
 internal sealed class RivalStreams(TimeProvider time)
 {

@@ -23,9 +23,12 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
     private readonly SubjectPatterns _denied = new(received.Publish.Deny);
 
     /// <summary>Whether a message may go to the other server, for its plain subscriptions or for a queue group.</summary>
-    public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        !fence.KeptIn.Match(subject) && (_sent is null || (hasDialed && IsServiceReply(subject) && !_sent.Denied.Match(subject))
-            || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, []))));
+    public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) => !fence.KeptIn.Match(subject) && Permit(subject, queueGroup);
+
+    /// <summary>The same by the permissions alone, whatever the fence keeps in.</summary>
+    public bool Permit(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
+        _sent is null || (hasDialed && IsServiceReply(subject) && !_sent.Denied.Match(subject))
+        || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, [])));
 
     /// <summary>Whether the other server's interest in a pattern can bring it any message.</summary>
     public bool TakesInterest(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> queueGroup) =>

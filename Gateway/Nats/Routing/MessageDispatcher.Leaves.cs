@@ -10,11 +10,15 @@ internal sealed partial class MessageDispatcher
     private const string RequestInfoHeader = "Nats-Request-Info:";
 
     /// <summary>Queues a message of an outbox for its hub alone, and for each queue group there. False if it is unwanted there, or denied.</summary>
-    public bool TryForward(LeafPeer hub, in PublishedMessage unmeasured)
+    /// <param name="hub">The connection.</param>
+    /// <param name="unmeasured">The message.</param>
+    /// <param name="isForApi">Whether it is a request that the hub takes although the fence hides its interest.</param>
+    public bool TryForward(LeafPeer hub, in PublishedMessage unmeasured, bool isForApi)
     {
         // The hub is among the ordinary receivers if a reload has taken the subject out of forward.
         var match = Match(unmeasured.Subject);
-        var (isWanted, groups) = (Array.IndexOf(match.Peers, hub) >= 0, new HashSet<byte[]>(Utf8KeyComparer.Instance));
+        var isWanted = Array.IndexOf(match.Peers, hub) >= 0 || (isForApi && hub.Subjects.Permit(unmeasured.Subject, queueGroup: default));
+        var groups = new HashSet<byte[]>(Utf8KeyComparer.Instance);
         foreach (var interest in match.Forwarded.Concat(match.QueueGroups.SelectMany(static group => group.Remotes).Where(static one => one.Import is null)))
         {
             isWanted |= interest.Peer == hub;

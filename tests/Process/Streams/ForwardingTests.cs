@@ -45,6 +45,9 @@ public sealed class ForwardingTests : IAsyncDisposable
     public Task Messages_whose_acks_were_lost_are_not_stored_again_by_a_Bayou() => CheckLostAcksAsync(BayouServer);
 
     [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "long")]
+    public Task Messages_whose_acks_were_lost_are_not_stored_again_by_a_hub_without_a_domain(string kind) => CheckLostAcksAsync(kind, domain: "");
+
+    [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "long")]
     public async Task Each_message_is_stored_once_and_in_order_while_the_line_is_slow_and_cut_and_both_ends_are_killed(string kind)
     {
         const int Count = 2000;
@@ -374,14 +377,51 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, till, 4);
     }
 
-    [Fact, Trait("Stage", "extended")]
-    public async Task The_ack_of_another_leaf_does_not_outweigh_the_refusal_of_a_hub_without_a_domain()
+    [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "extended")]
+    public async Task Neither_the_ack_nor_the_refusal_of_another_leaf_counts_at_a_hub_without_a_domain(string kind)
     {
-        var centre = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}"));
+        var centre = await _servers.ConnectAsync(await StartHubAsync(kind, AccountOf(), domain: ""), "centre");
+        var depot = await StartDepotAsync("\"max_msgs\":2,\"discard\":\"new\"");
+        var shop = await StartShopAsync(LoginAt(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await SettleAsync(till, depot);
+
+        await SellAsync(till, 1, 1);
+        await UntilAsync(
+            async () => await CountAsync(till, Outbox) == 0 || (await shop.GetPageAsync("/leafz")).ToString().Contains("LAST", StringComparison.Ordinal),
+            static isOver => isOver);
+        Assert.Equal(1, await CountAsync(till, Outbox));
+        await centre.CreateAsync("SALES");
+        await SellAsync(till, 2, 5);
+
+        await ExpectAsync(centre, till, 6);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_hub_without_a_domain_may_import_its_stream_into_an_account_without_JetStream()
+    {
+        const string Accounts = """
+            accounts {
+              A { jetstream: enabled, users: [ { user: centre, password: centre } ], exports: [ { service: "SALES.>" } ] }
+              B { users: [ { user: shop, password: shop } ], imports: [ { service: { account: A, subject: "SALES.>" } } ] }
+            }
+            """;
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, Accounts, domain: ""), "centre");
+        await centre.CreateAsync("SALES");
+        var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(_port)));
+
+        await SellAsync(till, 1, 5);
+
+        await ExpectAsync(centre, till, 5);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task The_ack_of_another_leaf_does_not_outweigh_the_refusal_of_a_hub_without_a_domain_that_may_not_be_asked()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(publish: "\"SALES.>\", \"mark.>\""), domain: ""), "centre");
         await centre.CreateAsync("SALES", "\"max_msgs\":5,\"discard\":\"new\",");
-        var depot = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, $"leafnodes {{ remotes: [ {{ url: {UrlOf(_port)} }} ] }}"));
-        await depot.Connection.AskJetStreamAsync("STREAM.CREATE.LAST", """{"name":"LAST","subjects":["SALES.>"],"max_msgs_per_subject":1}""");
-        var shop = await StartShopAsync(UrlOf(_port));
+        var depot = await StartDepotAsync("\"max_msgs_per_subject\":1");
+        var shop = await StartShopAsync(LoginAt(_port));
         var till = await _servers.ConnectAsync(shop);
         await SettleAsync(till, depot);
 
@@ -484,8 +524,17 @@ public sealed class ForwardingTests : IAsyncDisposable
         till.Connection.Unsubscribe(answers);
     }
 
-    private Task<ServerProcess> StartHubAsync(string kind, string more = "") =>
-        _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}\n{more}", "domain: centre");
+    private Task<ServerProcess> StartHubAsync(string kind, string more = "", string domain = "domain: centre") =>
+        _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}\n{more}", domain);
+
+    /// <summary>Starts another leaf without a domain, whose stream <c>LAST</c> has the forwarded subjects.</summary>
+    private async Task<StreamClient> StartDepotAsync(string limits)
+    {
+        var remote = $"leafnodes {{ remotes: [ {{ url: \"nats-leaf://centre:centre@127.0.0.1:{_port}\" }} ] }}";
+        var depot = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, remote));
+        await depot.Connection.AskJetStreamAsync("STREAM.CREATE.LAST", $$"""{"name":"LAST","subjects":["SALES.>"],{{limits}} }""");
+        return depot;
+    }
 
     private Task<ServerProcess> StartShopAsync(string url, string keys = Forward, string cluster = "") => _servers.StartAsync(
         BayouServer, $"{cluster}\nleafnodes {{ remotes: [ {{ url: {url}, ignore_discovered_servers: true, {keys} }} ] }}", "domain: shop");
@@ -497,10 +546,10 @@ public sealed class ForwardingTests : IAsyncDisposable
     }
 
     /// <summary>The hub forgets ids within the time of a restart.</summary>
-    private async Task CheckLostAcksAsync(string kind)
+    private async Task CheckLostAcksAsync(string kind, string domain = "domain: centre")
     {
         using var wire = new Wire(_port);
-        var centre = await _servers.ConnectAsync(await StartHubAsync(kind));
+        var centre = await _servers.ConnectAsync(await StartHubAsync(kind, domain: domain));
         await centre.CreateAsync("SALES", "\"duplicate_window\":100000000,");
         var shop = await StartShopAsync(wire.Url);
         var till = await _servers.ConnectAsync(shop);

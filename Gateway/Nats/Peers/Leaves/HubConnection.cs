@@ -67,6 +67,9 @@ public sealed class HubConnection
 
     public bool HasJetStream => _hub.Terms.HasJetStream;
 
+    /// <inheritdoc cref="LeafTerms.ServesApi"/>
+    public bool ServesApi => _hub.Terms.ServesApi;
+
     /// <summary>Counts messages that the hub has stored, and those that were set aside.</summary>
     public void Count(int storedCount, int asideCount)
     {
@@ -86,7 +89,7 @@ public sealed class HubConnection
         !_hub.TakesHeaders ? HubObstacle.NoHeaders
         : message.Headers.Length + message.Payload.Length > _hub.MaxPayloadBytes ? HubObstacle.TooLarge
         : _hub.PendingBytes > _hub.MaxPendingBytes ? HubObstacle.Congested
-        : _dispatcher.TryForward(_hub, message) ? HubObstacle.None
+        : _dispatcher.TryForward(_hub, message, isForApi: ServesApi && message.Subject.StartsWith("$JS.API."u8)) ? HubObstacle.None
         : HubObstacle.Unwanted;
 
     public void Flush() => _dispatcher.Flush();

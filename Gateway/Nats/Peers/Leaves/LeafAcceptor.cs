@@ -146,6 +146,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         Domain = connect.Domain ?? "",
         RemoteAccount = connect.RemoteAccount ?? "",
         HasJetStream = connect.Jetstream,
+        AsksApi = connect.AsksApi,
         IsHub = connect.IsHub,
         IsIsolated = connect.Isolate || Peers.Options.Leaves.IsIsolated,
         TakesHeaders = connect.Headers && !Peers.Options.NoHeaderSupport,
@@ -160,6 +161,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         ClientId = login.Id.Value,
         ConnectInfo = true,
         AccIsSys = login.Account == Peers.Accounts.System,
+        ServesApi = leaf.Terms.MayUseOwnJetStream(Peers.Options),
         Import = LeafSubjects.Of(login.Permissions.Subscribe),
         Export = LeafSubjects.Of(login.Permissions.Publish),
     };

@@ -92,6 +92,7 @@ internal sealed class LeafDescription(
         Domain = settings.Options.JetStream.Domain,
         Headers = !settings.Options.NoHeaderSupport,
         Jetstream = settings.Options.JetStream.IsEnabled,
+        AsksApi = remote.Forward is not null && settings.Options.DefaultDomains.GetValueOrDefault(remote.Account) is not "",
         IsHub = remote.IsHub,
         DenyPub = remote.DeniedImports.Count > 0 ? remote.DeniedImports : null,
         Isolate = remote.RequestsIsolation,

@@ -184,6 +184,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         Domain = greeting.Domain ?? "",
         RemoteAccount = welcome.RemoteAccount ?? "",
         HasJetStream = greeting.Jetstream,
+        ServesApi = welcome.ServesApi || greeting is { Go: not null, Jetstream: true, Domain: null or "" },
         IsHub = !remote.IsHub,
         IsIsolated = remote.IsIsolated || Peers.Options.Leaves.IsIsolated,
         TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,

@@ -17,6 +17,9 @@ internal sealed record LeafInfo
 
     public string? Version { get; init; }
 
+    /// <summary>The version of Go, which only a nats-server names.</summary>
+    public string? Go { get; init; }
+
     public int Proto { get; init; }
 
     public string? Host { get; init; }
@@ -60,6 +63,9 @@ internal sealed record LeafInfo
 
     public bool AccIsSys { get; init; }
 
+    /// <summary>Whether a Bayou without a domain answers the requests that the other server sends to <c>$JS.API</c>.</summary>
+    public bool ServesApi { get; init; }
+
     /// <summary>Subjects that the user may subscribe to; null for all.</summary>
     public LeafSubjects? Import { get; init; }
 
@@ -100,6 +106,9 @@ internal sealed record LeafConnect
     public bool Headers { get; init; }
 
     public bool Jetstream { get; init; }
+
+    /// <summary>Whether a Bayou has an outbox, which may send requests to <c>$JS.API</c>. The requests of its clients never come here.</summary>
+    public bool AsksApi { get; init; }
 
     /// <summary>Whether the server that dials is the hub.</summary>
     public bool IsHub { get; init; }

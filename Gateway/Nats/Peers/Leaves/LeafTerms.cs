@@ -29,6 +29,12 @@ internal sealed record LeafTerms
 
     public required bool HasJetStream { get; init; }
 
+    /// <inheritdoc cref="LeafConnect.AsksApi"/>
+    public bool AsksApi { get; init; }
+
+    /// <summary>Whether a server that this one has dialed has no domain, and answers requests to <c>$JS.API</c>, as each nats-server does.</summary>
+    public bool ServesApi { get; init; }
+
     /// <summary>Whether the other server is the hub.</summary>
     public required bool IsHub { get; init; }
 
@@ -91,8 +97,8 @@ internal sealed record LeafTerms
 
     /// <summary>
     /// Whether a leaf may send requests to this server's JetStream without naming a domain, since there is none to name. As in nats-server, the leaf decides
-    /// whether it does, by an empty <c>default_js_domain</c>.
+    /// whether it does, by an empty <c>default_js_domain</c>. One with its own JetStream may only for its outbox.
     /// </summary>
-    private bool MayUseOwnJetStream(GatewayOptions options) =>
-        !HasJetStream && options.JetStream is { IsEnabled: true, Domain: null } && Account.HasJetStream && Account.Name != options.SystemAccount;
+    public bool MayUseOwnJetStream(GatewayOptions options) => !IsHub && (!HasJetStream || AsksApi)
+        && options.JetStream is { IsEnabled: true, Domain: null } && Account.HasJetStream && Account.Name != options.SystemAccount;
 }
