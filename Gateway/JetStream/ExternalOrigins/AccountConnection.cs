@@ -45,8 +45,8 @@ internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPubl
 
         public bool IsReceiver => true;
 
-        public void OnMessage(in PublishedMessage message) =>
-            handler(new ReceivedMessage(message.ShownSubject.ToArray(), message.ReplyTo.ToArray(), message.Headers.ToArray(), message.Payload.ToArray()));
+        public void OnMessage(in PublishedMessage message) => handler(new ReceivedMessage(
+            message.ShownSubject.ToArray(), message.ReplyTo.ToArray(), DeniedSubjects.Unmark(message.Headers.ToArray()), message.Payload.ToArray()));
 
         public void OnReadCompleted(IPublisher publisher)
         {

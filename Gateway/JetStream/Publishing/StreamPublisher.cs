@@ -55,9 +55,9 @@ internal sealed partial class StreamPublisher(
         {
             TakeOrHold(message with { ReplyTo = default });
         }
-        else if (message.HasDeniedStoredSubject)
+        else if (DeniedSubjects.HasOne(message))
         {
-            TakeOrHold(message with { StoredSubject = default });
+            TakeOrHold(DeniedSubjects.Drop(message));
         }
         else
         {

@@ -159,10 +159,10 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
                 return;
             }
 
-            if (message.HasDeniedStoredSubject)
+            if (DeniedSubjects.HasOne(message))
             {
                 // The home does not learn that the message came from a leaf.
-                routes.Send(route, message with { StoredSubject = default }, _address);
+                routes.Send(route, DeniedSubjects.Drop(message), _address);
                 return;
             }
 

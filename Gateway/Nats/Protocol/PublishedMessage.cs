@@ -41,9 +41,6 @@ public readonly ref struct PublishedMessage
     /// <summary>The subject that receivers see.</summary>
     public ReadOnlySpan<byte> ShownSubject => StoredSubject.IsEmpty ? Subject : StoredSubject;
 
-    /// <summary>Whether it came from a leaf that may not publish to its <see cref="StoredSubject"/>. Streams then keep <see cref="Subject"/>.</summary>
-    public bool HasDeniedStoredSubject => !StoredSubject.IsEmpty && Publisher?.MayName(StoredSubject) is false;
-
     /// <summary>Decimal length of the header block as the publisher wrote it: sizes are echoed, never formatted again.</summary>
     internal ReadOnlySpan<byte> HeaderSizeDigits { get; init; }
 

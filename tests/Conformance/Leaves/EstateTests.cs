@@ -155,25 +155,29 @@ public sealed class EstateTests(Estate estate) : IClassFixture<Estate>
         await Site.SettleAsync(await estate.Hub.ConnectAsync("GUESTS"), await estate.Kiosk.ConnectAsync("GUESTS"));
 
     [Fact]
-    public async Task A_stream_keeps_only_subjects_that_the_leaf_may_publish_to()
+    public async Task Streams_of_the_hub_and_of_other_leaves_keep_only_subjects_that_the_leaf_may_publish_to()
     {
-        var owner = await estate.Hub.ConnectAsync("JS");
-        await Site.AskAsync(owner, "$JS.API.STREAM.CREATE.SALES", """{"name":"SALES","subjects":["sales.>"]}""");
-        var reader = owner.Subscribe("sales.harbour.feed");
-        await owner.RoundTripAsync();
+        NatsConnection[] owners = [await estate.Hub.ConnectAsync("JS"), await estate.Shop.ConnectAsync("JS")];
+        await Task.WhenAll(owners.Select(static owner => Site.AskAsync(owner, "$JS.API.STREAM.CREATE.SALES", """{"name":"SALES","subjects":["sales.>"]}""")));
+        var readers = Array.ConvertAll(owners, static owner => owner.Subscribe("sales.harbour.feed"));
+        await Site.SettleAsync(owners[0], owners[1]);
         using var leaf = await LogInAsync("harbour");
         string[] named = ["sales.harbour.till", "sales.airport.till", "sales.harbour..>"];
 
         await leaf.RoundTripAsync(string.Concat(named.Select(static subject => $"LMSG sales.harbour.feed $JS.ACK.S.c.1.1.1.1.0@{subject} 1\r\nx\r\n")));
 
-        await Site.UntilAsync(async () => (await StateAsync()).GetProperty("messages").GetInt32() == 3);
-        Assert.Equal(
-            ["sales.harbour.feed 2", "sales.harbour.till 1"],
-            (await StateAsync()).GetProperty("subjects").EnumerateObject().Select(static one => $"{one.Name} {one.Value}").Order(StringComparer.Ordinal));
-        await reader.NextAsync();
-        Assert.Equal("sales.airport.till", (await reader.NextAsync()).Subject);
+        foreach (var (owner, reader) in owners.Zip(readers))
+        {
+            await Site.UntilAsync(async () => (await StateAsync(owner)).GetProperty("messages").GetInt32() == 3);
+            var subjects = (await StateAsync(owner)).GetProperty("subjects").EnumerateObject().Select(static one => $"{one.Name} {one.Value}");
+            Assert.Equal(["sales.harbour.feed 2", "sales.harbour.till 1"], subjects.Order(StringComparer.Ordinal));
+            Assert.False((await owner.AskJetStreamAsync("STREAM.MSG.GET.SALES", """{"seq":2}""")).GetProperty("message").TryGetProperty("hdrs", out _));
+            await reader.NextAsync();
+            Assert.Equal("sales.airport.till", (await reader.NextAsync()).Subject);
+        }
 
-        async Task<JsonElement> StateAsync() => (await owner.AskJetStreamAsync("STREAM.INFO.SALES", """{"subjects_filter":">"}""")).GetProperty("state");
+        static async Task<JsonElement> StateAsync(NatsConnection owner) =>
+            (await owner.AskJetStreamAsync("STREAM.INFO.SALES", """{"subjects_filter":">"}""")).GetProperty("state");
     }
 
     [Fact]

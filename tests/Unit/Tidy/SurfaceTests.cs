@@ -13,7 +13,7 @@ public sealed class SurfaceTests
     [
         // Subscribing and publishing inside the server.
         "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
-        "KeptMessage", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
+        "DeniedSubjects", "KeptMessage", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
         "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "ConnectOptions", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl",

@@ -133,6 +133,11 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
             HeaderSizeDigits = command.HeaderSizeDigits,
             TotalSizeDigits = command.TotalSizeDigits,
         };
+        if (DeniedSubjects.NeedsMark(message))
+        {
+            message = DeniedSubjects.Mark(message);
+        }
+
         var source = new PeerSource(leaf, command.QueueGroups, leaf.Origin);
         if (isAnswer)
         {

@@ -1,0 +1,40 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Grains.Shared.Headers;
+
+namespace Bayou.Gateway.Protocol;
+
+/// <summary>
+/// Handles a consumer's delivery from a leaf that may not publish to its <see cref="PublishedMessage.StoredSubject"/>. Subscribers and mirrors need that
+/// subject, but no stream that captures the delivery may store it. A header tells that to the servers further on, which do not know the leaf's permissions.
+/// </summary>
+public static class DeniedSubjects
+{
+    private const string Header = "Bayou-Denied-Subject:";
+
+    /// <summary>Whether a stream must store a message under the subject that it was delivered to.</summary>
+    public static bool HasOne(in PublishedMessage message) =>
+        !message.StoredSubject.IsEmpty && (message.Publisher?.MayName(message.StoredSubject) is false || IsMarked(message.Headers));
+
+    /// <summary>The message as a stream is to store it.</summary>
+    public static PublishedMessage Drop(scoped in PublishedMessage message) =>
+        With(message with { StoredSubject = default }, Unmark(message.Headers.ToArray()));
+
+    public static byte[] Unmark(byte[] headers) => !IsMarked(headers) ? headers
+        : HeaderBlock.Rewrite(headers, "", Header) is var rest && rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
+
+    /// <summary>Whether a message needs the header. Deliveries to inboxes and to the usual subjects of mirrors do not: they are not for streams.</summary>
+    internal static bool NeedsMark(in PublishedMessage message) =>
+        !message.StoredSubject.IsEmpty && !message.Subject.StartsWith("_INBOX"u8) && !message.Subject.StartsWith("$JS."u8)
+        && !message.Subject.StartsWith("_R_."u8) && !message.Subject.StartsWith("_GR_."u8) && HasOne(message);
+
+    internal static PublishedMessage Mark(scoped in PublishedMessage message) =>
+        With(message, HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
+
+    private static bool IsMarked(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, "Bayou-Denied-Subject"u8).IsEmpty;
+
+    private static PublishedMessage With(scoped in PublishedMessage message, byte[] headers) =>
+        message with { Headers = headers, HeaderSizeDigits = DigitsOf(headers.Length), TotalSizeDigits = DigitsOf(headers.Length + message.Payload.Length) };
+
+    private static byte[] DigitsOf(int size) => Encoding.ASCII.GetBytes(size.ToString(CultureInfo.InvariantCulture));
+}
