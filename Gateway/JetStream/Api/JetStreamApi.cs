@@ -45,6 +45,12 @@ internal sealed partial class JetStreamApi
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
     private readonly bool _isInCluster;
+
+    /// <summary>Tells the acks of this site from those of one that began with a copy of its disk; empty for an unnamed cluster, and for a single hub.</summary>
+    private readonly string _site;
+
+    /// <summary>Whether that is the server's id, for lack of a name. Its own clients may then bring acks from before its start.</summary>
+    private readonly bool _isSiteOfOneStart;
     private readonly DirectGets _gets;
     private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
@@ -69,6 +75,8 @@ internal sealed partial class JetStreamApi
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
         };
         _isInCluster = options.Cluster is not null;
+        _site = options.Cluster is { } own ? own.Name ?? "" : options.Leaves.Remotes.Count > 0 ? identity.Name : "";
+        _isSiteOfOneStart = _site == identity.Id;
         var (isAlwaysLong, isInRegion) = (options.JetStream.HasLongAckSubjects is true, catalog.SuperCluster is not null);
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
@@ -76,7 +84,7 @@ internal sealed partial class JetStreamApi
             Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
             IsAlwaysLong = isAlwaysLong,
             IsLongForLeaves = _router.OffersLongAcks && !isAlwaysLong && !isInRegion,
-            Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream) : null,
+            Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream, _site) : null,
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
@@ -483,7 +491,7 @@ internal sealed partial class JetStreamApi
             };
             var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
                 && ack.Mark.SequenceEqual(last.Mark) ? last : _last = Aim(Find(ack.Stream, ack.Consumer), ack.Mark);
-            if (target.IsOutOfReach)
+            if (target.IsOutOfReach || (target.IsOfOtherSite && (!api._isSiteOfOneStart || message.Publisher?.Kind == ConnectionKind.Leaf)))
             {
                 Confirm(client, asked, isOwn ? false : null);
                 return;
@@ -547,7 +555,8 @@ internal sealed partial class JetStreamApi
             {
                 // Another site may have the same domain, or none like this one.
                 var own = api.Streams.Account.FindInCatalog(Encoding.UTF8.GetString(named.Stream));
-                return named with { Mark = token.ToArray(), IsOutOfReach = own is not null && !mark.Fits(own.Created) };
+                var isOutOfReach = own is not null && !mark.Fits(own.Created);
+                return named with { Mark = token.ToArray(), IsOutOfReach = isOutOfReach, IsOfOtherSite = mark.IsFromOtherThan(api._site) };
             }
 
             var home = api.Streams.Account.FindHome(Encoding.UTF8.GetString(named.Stream), mark);
@@ -608,6 +617,9 @@ internal sealed partial class JetStreamApi
 
             /// <summary>Whether the marked stream is gone, or its cluster cannot be reached.</summary>
             public bool IsOutOfReach { get; init; }
+
+            /// <summary>Whether the mark names another site, whose stream may have the same time of creation.</summary>
+            public bool IsOfOtherSite { get; init; }
 
             /// <summary>The cluster that has the consumer's stream; null for this one.</summary>
             public string? Home { get; init; }

@@ -106,9 +106,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     }
 
     /// <summary>The means to read a stream's present mark without allocating.</summary>
-    public Func<StreamMark> FollowMark(string name)
+    public Func<StreamMark> FollowMark(string name, string site)
     {
-        var (key, cluster) = (KeyOf(name), SuperCluster?.Name ?? "");
+        var (key, cluster) = (KeyOf(name), SuperCluster?.Name ?? site);
         return () => StreamMark.Of(cluster, catalog.Find(key));
     }
 

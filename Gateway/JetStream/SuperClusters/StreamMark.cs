@@ -11,7 +11,7 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// The last token of an ack subject on a server with regions or leaves. It distinguishes the delivering stream from others of the same name, in which the ack
 /// would remove the wrong message.
 /// </summary>
-/// <param name="Cluster">A hash of the name of the cluster that delivered.</param>
+/// <param name="Cluster">A hash of the name of the cluster or leaf that delivered, which may be empty.</param>
 /// <param name="Creation">A hash of the stream's creation time, which a move keeps; 0 if that is not known, as for the view of a channel.</param>
 /// <param name="Generation">The stream's generation, which a move raises.</param>
 internal readonly record struct StreamMark(string Cluster, uint Creation, int Generation)
@@ -30,6 +30,9 @@ internal readonly record struct StreamMark(string Cluster, uint Creation, int Ge
             : null;
 
     public bool IsFrom(string cluster) => Cluster == HashOf(cluster);
+
+    /// <summary>Whether it is certain that another site has delivered. Some servers of a cluster may have its name in their settings, and others not.</summary>
+    public bool IsFromOtherThan(string site) => site.Length > 0 && !IsFrom(site) && !IsFrom("");
 
     /// <summary>Whether a stream of the cluster that delivered is the marked one.</summary>
     public bool Fits(long created) => Creation == 0 || Creation == HashOf(created);

@@ -138,6 +138,40 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Sites_from_one_disk_image_share_neither_acks_nor_the_ids_of_forwarded_messages(bool areNamed)
+    {
+        var (hub, shops) = (Add('n', "hub"), Add("BB", "shop"));
+        Array.ForEach(shops, shop => shop.IsNamed = areNamed);
+        await StartAsync(shops[0]);
+        var maker = await shops[0].ConnectAsync();
+        await FillAsync(maker, "JOBS", "all");
+        await Site.AskAsync(maker, "$JS.API.STREAM.INFO.$FORWARD");
+        await shops[0].KillAsync();
+        shops[1].CopyStoreOf(shops[0]);
+        await Task.WhenAll([hub.StartAsync($"{hub.JetStream("centre")}leafnodes {{ {hub.Listen} }}"), .. shops.Select(StartAsync)]);
+        var (centre, near, far) = (await hub.ConnectAsync(), await shops[0].ConnectAsync(), await shops[1].ConnectAsync());
+        await Site.AskAsync(centre, "$JS.API.STREAM.CREATE.TRIPS", """{"name":"TRIPS"}""");
+        var job = await PullAsync(far, "JOBS");
+        await Site.SettleAsync(near, far);
+
+        await Task.WhenAll(near.RequestAsync("TRIPS", "near"u8), far.RequestAsync("TRIPS", "far"u8));
+        Assert.False((await near.RequestAsync((await PullAsync(near, "JOBS")).ReplyTo, "+ACK"u8)).IsNoResponders);
+        await Site.SettleAsync(near, far);
+        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+
+        Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
+        await Site.UntilAsync(async () => (await centre.AskJetStreamAsync("STREAM.INFO.TRIPS")).GetProperty("state").GetProperty("messages").GetInt32() == 2);
+
+        // The ack of a site's own client still counts after a restart.
+        await shops[1].KillAsync();
+        await shops[1].StartAsync();
+        Assert.False((await (await shops[1].ConnectAsync()).RequestAsync(job.ReplyTo, "+ACK"u8)).IsNoResponders);
+
+        Task StartAsync(Site shop) =>
+            shop.StartAsync($"{shop.JetStream(domain: null)}leafnodes {{ remotes: [ {{ url: {hub.Url()}, forward {{ subjects: TRIPS }} }} ] }}");
+    }
+
     /// <summary>Makes a stream with a consumer <c>worker</c> and one job.</summary>
     private static async Task FillAsync(NatsConnection owner, string stream, string subject)
     {

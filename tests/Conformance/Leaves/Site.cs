@@ -21,6 +21,9 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
 
     public string Name => name;
 
+    /// <summary>Whether the configuration has the name as <c>server_name</c>.</summary>
+    public bool IsNamed { get; set; } = true;
+
     public bool IsBayou => kind == 'B';
 
     public int Port { get; } = FreePort.Find();
@@ -144,6 +147,18 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
         return texts;
     }
 
+    /// <summary>Copies the store of a server that has stopped, as an image of its disk would.</summary>
+    public void CopyStoreOf(Site other)
+    {
+        var original = other._directory.File("store");
+        foreach (var file in Directory.EnumerateFiles(original, "*", SearchOption.AllDirectories))
+        {
+            var copy = Path.Combine(_directory.File("store"), Path.GetRelativePath(original, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+
     /// <summary>Stops the server at once; it can be started again.</summary>
     public async Task KillAsync()
     {
@@ -174,7 +189,7 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
 
     private Task WriteAsync(string configuration) => File.WriteAllTextAsync(
         _directory.File("server.conf"),
-        $"server_name: {name}\nlisten: \"127.0.0.1:{Port}\"\nhttp: \"127.0.0.1:{_monitoringPort}\"\n{_configuration = configuration}\n");
+        (IsNamed ? $"server_name: {name}\n" : "") + $"listen: \"127.0.0.1:{Port}\"\nhttp: \"127.0.0.1:{_monitoringPort}\"\n{_configuration = configuration}\n");
 }
 
 /// <summary>The servers of a test or of a fixture, which end with it.</summary>
