@@ -69,7 +69,9 @@ internal sealed partial class JetStreamApi
     private void OfferToOtherClusters(StreamingService service)
     {
         const InterestScope Scope = InterestScope.NearestOfDomain;
-        foreach (var prefix in Prefixes)
+
+        // A nats-server repeats the requests of all accounts in the system account, where they must not get a second answer.
+        foreach (var prefix in Prefixes.Skip(_isOfSystem ? 1 : 0))
         {
             service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), Scope, _router);
         }

@@ -45,6 +45,7 @@ internal sealed partial class JetStreamApi
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
     private readonly bool _isInCluster;
+    private readonly bool _isOfSystem;
 
     /// <summary>Tells the acks of this site from those of one that began with a copy of its disk; empty for an unnamed cluster, and for a single hub.</summary>
     private readonly string _site;
@@ -74,7 +75,7 @@ internal sealed partial class JetStreamApi
         {
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
         };
-        _isInCluster = options.Cluster is not null;
+        (_isInCluster, _isOfSystem) = (options.Cluster is not null, system == account && account.Name != AccountNames.Global);
         _site = options.Cluster is { } own ? own.Name ?? "" : options.Leaves.Remotes.Count > 0 ? identity.Name : "";
         _isSiteOfOneStart = _site == identity.Id;
         var (isAlwaysLong, isInRegion) = (options.JetStream.HasLongAckSubjects is true, catalog.SuperCluster is not null);

@@ -99,7 +99,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
     /// <returns>Whether <see cref="SubjectRouter.StreamImports"/> has changed.</returns>
     public bool TakeImports(AccountTable accounts)
     {
-        var wanted = (_options?.Imports ?? []).ToHashSet();
+        var wanted = (_options?.Imports ?? []).Concat(accounts.ListApiImports(this)).ToHashSet();
         var services = _serviceImports;
         var kept = services.Where(import => wanted.Contains(import.Options)).ToList();
         var used = kept.Select(static import => import.Options).ToHashSet();

@@ -17,6 +17,8 @@ public sealed class AccountTable : IStorageQuotas
     private static readonly StorageQuota NoQuota = new();
     private static readonly StorageQuota EmptyQuota = new() { MaxBytes = 0 };
 
+    private static readonly string[] ApiSubjects = ["$JS.API.INFO", "$JS.API.STREAM.>", "$JS.API.CONSUMER.>"];
+
     private readonly ConcurrentDictionary<byte[], WeakReference<Account>> _byName = new(Utf8KeyComparer.Instance);
     private readonly ConcurrentDictionary<byte[], WeakReference<Account>>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
     private readonly HashSet<Account> _configured = [];
@@ -183,6 +185,15 @@ public sealed class AccountTable : IStorageQuotas
 
         return changed.Where(account => account.TakeImports(this)).ToHashSet();
     }
+
+    /// <summary>
+    /// The imports by which a region without JetStream uses that of nats-servers. They take requests only in the system account, with the sender's account in
+    /// a header. Pulls and direct gets stay in their own account.
+    /// </summary>
+    internal IEnumerable<ImportOptions> ListApiImports(Account account) =>
+        _options is { SuperCluster.IsUsed: true, JetStream: { IsEnabled: false, Domain: null } } && account.HasJetStream && account != System
+            ? ApiSubjects.Select(subject => new ImportOptions { IsService = true, Account = System.Name, Subject = subject, IsShared = true })
+            : [];
 
     private void Configure(Account account, AccountOptions? options, IReadOnlyList<MappingOptions> mappings)
     {

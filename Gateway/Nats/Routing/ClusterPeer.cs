@@ -36,7 +36,7 @@ public abstract class ClusterPeer : PacedPeer
     internal byte[] ClusterHash { get; }
 
     /// <summary>Subjects that each side keeps for itself.</summary>
-    internal PeerFence Fence { get; init; } = new([], []);
+    internal PeerFence Fence { get; set; } = new([], []);
 
     /// <summary>The name of this server's cluster, which announcements repeat.</summary>
     internal string OwnCluster { get; init; } = "";
@@ -86,10 +86,10 @@ public sealed record ClusterTerms
     /// <summary>Whether both clusters are Bayou's and have JetStream, in the same domain or in none.</summary>
     public bool SharesJetStream { get; init; }
 
-    /// <summary>Whether the other cluster is Bayou's and has no JetStream, so that its clients use this one's. Both have the same domain, or none.</summary>
+    /// <summary>Whether the other cluster has no JetStream, so that its clients use this one's. Both have the same domain, or none.</summary>
     internal bool BorrowsJetStream { get; init; }
 
-    /// <summary>The same the other way round: this cluster's clients use the JetStream of the other.</summary>
+    /// <summary>The same the other way round: this cluster's clients use the JetStream of the other, or that which a nats-server may have.</summary>
     internal bool LendsJetStream { get; init; }
 
     internal bool TakesHeaders { get; init; }

@@ -90,6 +90,18 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
         }
     }
 
+    /// <summary>Announces all interest again to another cluster, unless its connection has left.</summary>
+    public void Repeat(ClusterPeer peer)
+    {
+        lock (_gate)
+        {
+            if (_routes.Remove(peer))
+            {
+                Join(peer);
+            }
+        }
+    }
+
     public void Leave(Peer peer)
     {
         lock (_gate)

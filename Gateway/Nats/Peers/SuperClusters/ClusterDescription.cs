@@ -81,7 +81,7 @@ internal sealed class ClusterDescription(
         StreamingId = info.Bayou?.StreamingId,
         SharesJetStream = HasJetStream && info.Bayou is { Jetstream: true } && IsOfOwnDomain(info),
         BorrowsJetStream = HasJetStream && info.Bayou is { Jetstream: false } && IsOfOwnDomain(info),
-        LendsJetStream = !settings.Options.JetStream.IsEnabled && info.Bayou is { Jetstream: true } && IsOfOwnDomain(info),
+        LendsJetStream = !settings.Options.JetStream.IsEnabled && info.Bayou is null or { Jetstream: true } && IsOfOwnDomain(info),
         TakesHeaders = info.Headers && !settings.Options.NoHeaderSupport,
         TakesTraces = info.Proto >= ClusterInfo.TracingProtocol,
     };

@@ -163,6 +163,10 @@ internal sealed partial class ClusterSession : IDisposable
                 Mesh.Refuse(_dialed, Connection.Terms.ServerId, clash);
             }
         }
+        else if (isFirst && await DomainCheck.IsBorrowerAsync(Connection, Peers))
+        {
+            Mesh.Lend(Connection);
+        }
     }
 
     private IOperationParser CreateParser()

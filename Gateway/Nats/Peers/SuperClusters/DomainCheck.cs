@@ -36,6 +36,11 @@ internal sealed class DomainCheck : IInternalSubscriber
             : $"nats-server would count Bayou's servers among those of its JetStream unless each side has a domain of its own: {advice}";
     }
 
+    /// <summary>Whether the other end is a nats-server without JetStream, whose clients may use this one's since it has no domain.</summary>
+    public static async Task<bool> IsBorrowerAsync(ClusterConnection connection, PeerServices services) =>
+        !connection.Terms.IsBayou && services.Options.JetStream is { IsEnabled: true, Domain: null }
+        && await AskAsync(connection, services) is { Jetstream: false };
+
     public void OnMessage(in PublishedMessage message) => _answer.TrySetResult(message.Payload.ToArray());
 
     public void OnReadCompleted(IPublisher publisher)

@@ -208,6 +208,13 @@ public sealed class SuperClusterMesh : IClusterName
         Changed?.Invoke();
     }
 
+    /// <summary>Opens this JetStream to a server that has dialed and turns out to have none. It hears of all interest again, now with the API.</summary>
+    internal void Lend(ClusterConnection connection)
+    {
+        connection.Fence = (connection.Terms with { BorrowsJetStream = true }).ToFence(_description.Streaming);
+        _interest.Repeat(connection);
+    }
+
     /// <summary>
     /// Announces the clusters in reach again. Two clusters that know each other only by discovery forget each other when their connection is down.
     /// </summary>
