@@ -1,0 +1,145 @@
+using System.Text;
+using System.Text.Json;
+using Bayou.ClusterTests.SuperClusters;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ClusterTests.Upgrade;
+
+/// <summary>Leaves, hubs and regions of the last release beside those of this build, and their upgrades.</summary>
+[Trait("Stage", "long")]
+public sealed class ReleasedSiteTests : IAsyncDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly Dictionary<string, (ServerProcess Process, NatsConnection Client)> _sites = [];
+    private readonly int _port = FreePort.Find();
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var name in _sites.Keys.ToList())
+        {
+            await KillAsync(name);
+        }
+
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task A_leaf_without_a_domain_keeps_its_outbox_and_the_consumer_of_its_mirror_through_its_upgrade()
+    {
+        var shop = ShopWith("");
+        await Task.WhenAll(StartAsync("hub", HubWith("domain: centre")), StartAsync("shop", shop, isReleased: true));
+        await CreateAsync("hub", "TRIPS");
+        await CreateAsync("hub", "PRICES", """ "retention":"interest", """);
+        await CreateAsync("shop", "COPY", """ "mirror":{"name":"PRICES","external":{"api":"$JS.centre.API"}}, """);
+        await UntilAsync("hub", "PRICES", 1, "consumer_count");
+        await Task.WhenAll(PublishAsync("hub", "PRICES"), PublishAsync("shop", "TRIPS"));
+        await Task.WhenAll(UntilAsync("shop", "COPY", 1), UntilAsync("hub", "TRIPS", 1));
+        var consumers = await ListConsumersAsync("hub", "PRICES");
+
+        await KillAsync("hub");
+        await PublishAsync("shop", "TRIPS");
+        await KillAsync("shop");
+        await StartAsync("hub", HubWith("domain: centre"));
+        await PublishAsync("hub", "PRICES");
+        await StartAsync("shop", shop);
+
+        await Task.WhenAll(UntilAsync("shop", "COPY", 2), UntilAsync("shop", "$FORWARD", 0), UntilAsync("hub", "PRICES", 0));
+        await UntilAsync("hub", "TRIPS", 2);
+        Assert.Equal(consumers, await ListConsumersAsync("hub", "PRICES"));
+    }
+
+    [Fact]
+    public async Task A_hub_without_a_domain_takes_an_outbox_and_its_upgrade_resumes_a_source_that_it_has_stopped()
+    {
+        const string First = """{"name":"SALES","external":{"api":"$JS.shop.API"}}""";
+        await Task.WhenAll(StartAsync("hub", HubWith(""), isReleased: true), StartAsync("shop", ShopWith("domain: shop")));
+        await CreateAsync("hub", "TRIPS");
+        await CreateAsync("shop", "SALES", """ "retention":"workqueue", """);
+        await CreateAsync("hub", "ALL", $"\"sources\":[{First}],");
+        await Task.WhenAll(PublishAsync("shop", "SALES"), PublishAsync("shop", "TRIPS"));
+        await Task.WhenAll(UntilAsync("hub", "ALL", 1), UntilAsync("hub", "TRIPS", 1), UntilAsync("shop", "SALES", 0), UntilAsync("shop", "$FORWARD", 0));
+
+        // The release renames the consumer of the first source, and leaves the former one in its way.
+        await _sites["hub"].Client.AskJetStreamAsync(
+            "STREAM.UPDATE.ALL", $$$"""{"name":"ALL","sources":[{{{First}}},{"name":"SALES","external":{"api":"$JS.other.API"}}]}""");
+        await KillAsync("hub");
+        await PublishAsync("shop", "SALES");
+        await StartAsync("hub", HubWith(""));
+
+        await Task.WhenAll(UntilAsync("hub", "ALL", 2), UntilAsync("shop", "SALES", 0));
+        await UntilAsync("shop", "SALES", 1, "consumer_count");
+    }
+
+    [Fact]
+    public async Task Regions_of_both_versions_use_and_copy_each_others_work_queues()
+    {
+        var ports = new Dictionary<string, int> { ["east"] = _port, ["west"] = FreePort.Find() };
+        var regions = string.Join(", ", ports.Select(static one => $"{{ name: {one.Key}, url: \"nats://127.0.0.1:{one.Value}\" }}"));
+        await Task.WhenAll(ports.Select(one => StartAsync(
+            one.Key,
+            $"jetstream {{ store_dir: store }}\ngateway {{ name: {one.Key}, listen: \"127.0.0.1:{one.Value}\", gateways: [ {regions} ] }}",
+            isReleased: one.Key == "west")));
+
+        foreach (var (near, far) in new[] { ("east", "west"), ("west", "east") })
+        {
+            var (client, jobs) = (_sites[near].Client, $"JOBS_{far}");
+            await CreateAsync(near, jobs, $$""" "retention":"workqueue","placement":{"cluster":"{{far}}"}, """);
+            await client.AskJetStreamAsync(
+                $"CONSUMER.DURABLE.CREATE.{jobs}.c", $$$"""{"stream_name":"{{{jobs}}}","config":{"durable_name":"c","ack_policy":"explicit"}}""");
+            await PublishAsync(near, jobs);
+            var inbox = client.Subscribe(UniqueName.Inbox());
+            client.Publish($"$JS.API.CONSUMER.MSG.NEXT.{jobs}.c", "1"u8, inbox.Subject);
+            await client.RequestAsync((await inbox.NextAsync()).ReplyTo, "+ACK"u8);
+            await UntilAsync(far, jobs, 0);
+
+            await client.AskJetStreamAsync($"CONSUMER.DELETE.{jobs}.c");
+            await CreateAsync(near, $"COPY_{near}", $$""" "sources":[{"name":"{{jobs}}"}], """);
+            await PublishAsync(far, jobs);
+            await UntilAsync(far, $"COPY_{near}", 1);
+            await UntilAsync(near, jobs, 0);
+        }
+    }
+
+    private string HubWith(string keys) => $"jetstream {{ store_dir: store, {keys} }}\nleafnodes {{ listen: \"127.0.0.1:{_port}\" }}";
+
+    private string ShopWith(string keys) =>
+        $"jetstream {{ store_dir: store, {keys} }}\nleafnodes {{ remotes: [ {{ url: \"nats-leaf://127.0.0.1:{_port}\", forward {{ subjects: TRIPS }} }} ] }}";
+
+    private async Task StartAsync(string name, string configuration, bool isReleased = false)
+    {
+        var launch = new ServerLaunch { Directory = _directory.File(name), Flags = ["-c", _directory.File($"{name}.conf")] };
+        await File.WriteAllTextAsync(launch.Flags[1], $"server_name: {name}\nstreaming {{ cluster_id: {name} }}\n{configuration}");
+        var process = await ServerProcess.StartAsync(
+            isReleased ? launch with { Program = await ReleasedServer.GetProgramAsync(ReleasedServer.Fourth) } : launch);
+        var client = await NatsConnection.ConnectAsync(process.Port);
+        lock (_sites)
+        {
+            _sites[name] = (process, client);
+        }
+    }
+
+    private async Task KillAsync(string name)
+    {
+        _sites.Remove(name, out var site);
+        await site.Client.DisposeAsync();
+        await site.Process.DisposeAsync();
+    }
+
+    private Task CreateAsync(string site, string stream, string settings = "") =>
+        RepeatAsync(site, $"$JS.API.STREAM.CREATE.{stream}", $$"""{ {{settings}} "name":"{{stream}}"}""", static _ => true);
+
+    private Task PublishAsync(string site, string subject) => RepeatAsync(site, subject, "x", static _ => true);
+
+    private Task UntilAsync(string site, string stream, int count, string figure = "messages") =>
+        RepeatAsync(site, $"$JS.API.STREAM.INFO.{stream}", "", info => info.GetProperty("state").GetProperty(figure).GetInt32() == count);
+
+    private async Task<string> ListConsumersAsync(string site, string stream) =>
+        (await _sites[site].Client.AskJetStreamAsync($"CONSUMER.NAMES.{stream}")).GetProperty("consumers").ToString();
+
+    /// <summary>Asks until an answer is no refusal, and meets a condition.</summary>
+    private Task RepeatAsync(string site, string subject, string body, Predicate<JsonElement> holds) => Traffic.UntilAsync($"{subject} at {site}", async () =>
+        await _sites[site].Client.RequestAsync(subject, Encoding.UTF8.GetBytes(body)) is { IsNoResponders: false } message
+        && JsonElement.Parse(message.Payload) is var answer && !answer.TryGetProperty("error", out _) && holds(answer));
+}
