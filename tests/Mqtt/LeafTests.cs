@@ -30,12 +30,14 @@ public sealed class LeafTests
         await AssertEachMessageOnceAsync(edgePort, hubPort);
     }
 
-    [Fact]
-    public async Task Sessions_on_both_sides_of_a_leaf_get_each_message_once()
+    /// <summary>A leaf in a cluster asks for the copies as a queue group.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Sessions_on_both_sides_of_a_leaf_get_each_message_once(bool isInCluster)
     {
         var leafPort = FreePort.Find();
+        var cluster = isInCluster ? $"server_name: edge, cluster {{ name: shop, listen: \"127.0.0.1:{FreePort.Find()}\" }}" : "";
         await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };
-        await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\" }} ] }}" };
+        await using var edge = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\" }} ] }}\n{cluster}" };
 
         await AssertEachMessageOnceAsync(hubPort: await hub.GetPortAsync(), edgePort: await edge.GetPortAsync());
     }

@@ -198,7 +198,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         var copy = rented.AsSpan(0, prefix.Length + subject.Length);
         prefix.CopyTo(copy);
         subject.CopyTo(copy[prefix.Length..]);
-        if (dispatcher.Match(copy).Peers.Length > 0)
+        if (dispatcher.Match(copy).IsRelayed)
         {
             // The other system may store the copy as it is, so it too must not steer a stream.
             Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload);
