@@ -43,7 +43,8 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
 
     /// <summary>The log of MQTT keeps messages only for the sessions that are there when the first device connects.</summary>
     private static IEnumerable<string> FindLogsWithoutSessions(SavedGeneration restored) => restored.Streams
-        .Where(log => log.EndsWith("$MQTT_log", StringComparison.Ordinal) && !restored.Streams.Contains($"{log[..^"log".Length]}sessions"))
+        .Where(log => log.EndsWith(ServerStreams.MqttLog, StringComparison.Ordinal)
+            && !restored.Streams.Contains(log[..^ServerStreams.MqttLog.Length] + ServerStreams.MqttSessions))
         .Select(static log => $"Stream {log} comes back without its sessions, and will drop the messages that no present session waits for.");
 
     private async Task<int> RestoreAsync(ParseResult parse, AdminClient client, CancellationToken cancellation)

@@ -5,7 +5,7 @@ namespace Bayou.Import.JetStream;
 
 /// <summary>
 /// Judges messages that a stream once had, and that are in no block. nats-server removes an emptied block without a trace, and notes that in the index only
-/// minutes later, or when it stops. No file says whether it was killed. So such messages are lost unless settings, times or tombstones explain their absence.
+/// minutes later, or when it stops. No file says whether it was killed. So such messages may be lost unless settings, times or tombstones explain them.
 /// </summary>
 /// <param name="config">The settings of the stream.</param>
 /// <param name="index">Its deleted messages include those of tombstones and of a Raft log.</param>
@@ -17,12 +17,12 @@ internal sealed class LostMessages(JsonElement config, StreamIndex index, NatsFo
     /// <summary>The sequences whose TTLs are over, by the file that nats-server writes together with the index.</summary>
     private SequenceBits Expired => field ??= ReadExpired();
 
-    /// <summary>Whether some of the messages are lost.</summary>
+    /// <summary>Whether some of the messages may be lost.</summary>
     /// <param name="absent">The messages of a block, or of its end.</param>
     /// <param name="areOldest">Whether no block is left before them.</param>
     public bool AreAmong(IndexedBlock absent, bool areOldest)
     {
-        if (absent.Messages == 0 || MayBeDropped(areOldest) || MayHaveExpired(absent, areOldest))
+        if (absent.Messages == 0 || MayBeAcknowledged(absent) || MayBeDropped(areOldest) || MayHaveExpired(absent))
         {
             return false;
         }
@@ -32,20 +32,20 @@ internal sealed class LostMessages(JsonElement config, StreamIndex index, NatsFo
         return !isEmptied && !Undeleted(absent).All(Expired.Contains);
     }
 
-    /// <summary>Whether acks, rollups or a limit may have removed them. Without newer writes only a limit can, if it was lowered below the index.</summary>
+    /// <summary>Each ack writes a tombstone, except the one that empties a block.</summary>
+    private bool MayBeAcknowledged(IndexedBlock absent) => config.Text("retention") is "workqueue" or "interest" && (hasNewerWrites || absent.Messages == 1);
+
+    /// <summary>Whether rollups or a limit may have removed them. Without newer writes only a limit can, if it was lowered below the index.</summary>
     private bool MayBeDropped(bool areOldest) =>
-        (hasNewerWrites && (config.Text("retention") is "workqueue" or "interest" || config.Flag("allow_rollup_hdrs")))
+        (hasNewerWrites && config.Flag("allow_rollup_hdrs"))
         || MayHavePassed("max_msgs_per_subject", index.MostOfOneSubject)
         || (areOldest && (MayHavePassed("max_msgs", (ulong)index.Messages) || MayHavePassed("max_bytes", (ulong)index.Bytes)));
 
     private bool MayHavePassed(string limit, ulong indexed) => config.Number(limit) is > 0 and var most && (hasNewerWrites || indexed > (ulong)most);
 
-    /// <summary>Age takes the oldest messages first, unless a TTL keeps one of them. No file has the TTLs of messages that came after the index.</summary>
-    private bool MayHaveExpired(IndexedBlock absent, bool areOldest) => config.Flag("allow_msg_ttl")
-        ? absent.First > index.LastSequence || IsPastMaxAge(absent)
-        : (areOldest || absent.First > index.LastSequence) && IsPastMaxAge(absent);
-
-    private bool IsPastMaxAge(IndexedBlock absent) => config.Number("max_age") is > 0 and var age && absent.LastTimestamp <= now - age;
+    /// <summary>No file has the TTLs of messages that came after the index.</summary>
+    private bool MayHaveExpired(IndexedBlock absent) => (config.Flag("allow_msg_ttl") && absent.First > index.LastSequence)
+        || (config.Number("max_age") is > 0 and var age && absent.LastTimestamp <= now - age);
 
     private IEnumerable<ulong> Undeleted(IndexedBlock absent)
     {

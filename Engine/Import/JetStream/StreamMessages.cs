@@ -22,6 +22,7 @@ public sealed class StreamMessages
     /// <summary>Whether the files are of nats-server 2.9, which has an index beside each block, and removes that before the block.</summary>
     private readonly bool _hasBlockIndexes;
     private readonly List<Damage> _damage = [];
+    private readonly List<(ulong First, ulong Last)> _vanished = [];
     private bool _isIndexCurrent;
     private JsonElement _config;
 
@@ -56,6 +57,12 @@ public sealed class StreamMessages
     /// <summary>Their bytes as limits count them.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>
+    /// The messages of the blocks that <see cref="Read"/> has missed in a stream that was written after its index. That is no sign of damage: a purge, a
+    /// deletion or a former limit empties a block without a trace.
+    /// </summary>
+    public IReadOnlyList<(ulong First, ulong Last)> Vanished => _vanished;
+
     /// <summary>Reads every block.</summary>
     /// <param name="now">Messages beyond the stream's age limit at this time, in Unix nanoseconds, are gone.</param>
     /// <param name="take">Takes the messages.</param>
@@ -64,6 +71,7 @@ public sealed class StreamMessages
     public long Read(long now, MessageHandler take, Action<Damage> report)
     {
         _damage.ForEach(report);
+        _vanished.Clear();
         var present = _blocks.Select(static block => block.Number).Where(static number => number > 0).ToHashSet();
         var hasNewerWrites = _index.End is { } end ? !_isIndexCurrent && present.Any(number => number >= end.Block) : !_hasBlockIndexes;
         var lost = new LostMessages(_config, _index, _folder, hasNewerWrites, now);
@@ -112,7 +120,16 @@ public sealed class StreamMessages
 
         void ReportIfLost(long number, IndexedBlock absent)
         {
-            if (lost.AreAmong(absent, areOldest: !present.Any(other => other < number)))
+            if (!lost.AreAmong(absent, areOldest: !present.Any(other => other < number)))
+            {
+                return;
+            }
+
+            if (hasNewerWrites)
+            {
+                _vanished.Add((absent.First, absent.Last));
+            }
+            else
             {
                 report(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {absent.First} to {absent.Last}"));
             }

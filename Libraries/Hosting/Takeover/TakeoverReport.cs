@@ -6,6 +6,8 @@ namespace Bayou.Hosting.Takeover;
 /// <summary>Compares what nats-server had of a stream with what the new store has.</summary>
 internal static class TakeoverReport
 {
+    private const int ShownRanges = 10;
+
     /// <summary>Says how the new stream differs from the messages that were read for it; null if it has them all.</summary>
     public static string? FindLoss(StreamTally tally)
     {
@@ -35,6 +37,12 @@ internal static class TakeoverReport
         if (source.Messages?.Count - tally.Found - tally.Expired is > 0 and var uncounted)
         {
             parts.Add($"Counted by nats-server's index, but in no block: {uncounted}");
+        }
+
+        if (source.Messages?.Vanished is [_, ..] vanished)
+        {
+            var ranges = string.Join(", ", vanished.Take(ShownRanges).Select(static range => $"{range.First} to {range.Last}"));
+            parts.Add($"Deleted before a kill, or lost with their blocks: {ranges}{(vanished.Count > ShownRanges ? " and more" : "")}");
         }
 
         if (source.Consumers.Count - tally.Stream.Consumers.Count is > 0 and var leftOut)

@@ -114,10 +114,20 @@ public sealed class NatsDirectoryTests
     public void MissingBlock_IsDamage_UnlessALimitCanHaveRemovedItSinceTheIndex(string limit, bool isDamage) =>
         Assert.Equal(isDamage ? 1 : 0, DamageWithout(1, Stopped().WithStream(limit)).Count);
 
+    /// <summary>An ack that empties a block writes nothing, so the index still looks current after a kill.</summary>
+    [Theory]
+    [InlineData("limits", true)]
+    [InlineData("workqueue", false)]
+    [InlineData("interest", false)]
+    public void MissingBlockOfOneMessage_IsDamage_UnlessAnAckCanHaveEmptiedIt(string retention, bool isDamage)
+    {
+        var files = new NatsFiles().WithStream($",\"retention\":\"{retention}\"").With("msgs/1.blk", BlockOf(1, 1)).With("msgs/2.blk", BlockOf(2, 2));
+        Assert.Equal(isDamage ? ["it is missing, with messages 1 to 1"] : [], DamageWithout(1, files.WithIndex(4, (1, 1), (2, 2))));
+    }
+
+    /// <summary>An older block may stay for its tombstones alone.</summary>
     [Fact]
-    public void MissingBlockOfOneMessage_IsDamage() => Assert.Equal(
-        ["it is missing, with messages 1 to 1"],
-        DamageWithout(1, new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1)).With("msgs/2.blk", BlockOf(2, 2)).WithIndex(4, (1, 1), (2, 2))));
+    public void MissingBlockPastMaxAge_IsNoDamage_AlsoBehindAnotherBlock() => Assert.Empty(DamageWithout(2, Stopped().WithStream(""","max_age":10""")));
 
     /// <summary>Each number is the time at which the next message expires.</summary>
     [Theory]
@@ -157,17 +167,17 @@ public sealed class NatsDirectoryTests
     [InlineData(3, ""","max_age":10""", null)]
     [InlineData(3, ""","max_age":1000""", "7 to 9")]
     [InlineData(3, ""","allow_msg_ttl":true""", null)]
-    public void AfterAKill_MissingBlockIsDamage_UnlessSettingsOrTombstonesExplainIt(int block, string settings, string? lost, params int[] tombstones)
+    public void AfterAKill_MissingBlockIsNoted_UnlessSettingsOrTombstonesExplainIt(int block, string settings, string? lost, params int[] tombstones)
     {
         var files = Stopped().WithStream(settings).With("msgs/3.blk", BlockOf(3, 7, 8, 9))
             .With("msgs/4.blk", BlockOf(4, [.. tombstones.Select(static sequence => (ulong)sequence + Tombstone), 10, 11, 12]));
-        Assert.Equal(lost is null ? [] : [$"it is missing, with messages {lost}"], DamageWithout(block, files));
+        Assert.Equal(lost is null ? [] : [lost], VanishedWithout(block, files));
     }
 
     [Fact]
     public void WithoutIndex_NeighboursShowAMissingBlock() => Assert.Equal(
-        ["it is missing, with messages 3 to 4"],
-        DamageWithout(2, new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2)).With("msgs/3.blk", BlockOf(3, 5))));
+        ["3 to 4"],
+        VanishedWithout(2, new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2)).With("msgs/3.blk", BlockOf(3, 5))));
 
     /// <summary>nats-server 2.9 removes the index of a block before the block.</summary>
     [Fact]
@@ -231,6 +241,14 @@ public sealed class NatsDirectoryTests
         files.Now = 100;
         files.ReadSequences();
         return files.Damage.ConvertAll(static damage => damage.Reason);
+    }
+
+    private static List<string> VanishedWithout(int block, NatsFiles files)
+    {
+        Assert.Empty(DamageWithout(block, files));
+        var stream = files.Open().ReadStreams().Single();
+        SequencesOf(stream, files.Damage.Add, files.Now);
+        return [.. stream.Messages!.Vanished.Select(static range => $"{range.First} to {range.Last}")];
     }
 
     private static NatsFiles Stopped() =>

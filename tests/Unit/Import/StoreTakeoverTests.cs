@@ -35,6 +35,16 @@ public sealed class StoreTakeoverTests : IDisposable
         await RunAsync(Stream(""","max_bytes":102"""));
     }
 
+    /// <summary>A purge with a filter removes a whole block without a tombstone, and without a new index.</summary>
+    [Fact]
+    public async Task BlockThatVanishedBeforeAKill_IsNamedInTheReport_AndRefusesNothing()
+    {
+        var files = new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2)).With("msgs/2.blk", BlockOf(2, 3, 4)).WithIndex(4, (1, 2), (3, 4));
+        files.Files.Remove($"{NatsFiles.Stream}/msgs/1.blk");
+        await RunAsync(files.With("msgs/4.blk", BlockOf(4, 7)));
+        Assert.Contains(_log, static line => line.EndsWith("Deleted before a kill, or lost with their blocks: 1 to 2, 5 to 6", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task ServerThatWasOnceInACluster_KeepsTheStreamsThatItsOldLogDoesNotName()
     {
