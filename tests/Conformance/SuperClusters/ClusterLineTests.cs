@@ -114,7 +114,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
     public async Task JetStream_stays_on_its_side_of_a_line_to_nats_server()
     {
         const string Kept = "$JS.API.INFO $KV.b.k $OBJ.b.C.x";
-        var server = await StartAsync(East);
+        var server = await StartAsync(East, new GatewayOptions { JetStream = new() { IsEnabled = true } });
         var (outbound, inbound) = (await _west.AcceptAsync("RS+ $G >\r\nRS+ $G $JS.API.> q 1\r\n"), await _west.DialAsync(PortOf(server)));
         using var client = await ClientAsync(server);
         var way = $"_GR_.{NameHash.Of("east")[..6]}.server.";
