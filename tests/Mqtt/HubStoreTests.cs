@@ -68,7 +68,9 @@ public sealed class HubStoreTests
         await sensor.PublishAsync("reading", "passes", qos: 0);
         Assert.Equal("passes", await display.TakeAsync());
         await sensor.SendAsync(sensor.EncodePublish("reading", "unanswered", qos: 1, id: 1));
-        Assert.Equal(0x97, await sensor.ExpectEndAsync());
+
+        // The server is busy, and not out of quota, if the message has left before the leaf saw its connection end.
+        Assert.True(await sensor.ExpectEndAsync() is 0x97 or 0x89);
         (await ConnectAsync(edge.Port, new Hello(), code: 3)).Dispose();
 
         await using var restarted = await process.StartAgainAsync();
@@ -87,18 +89,132 @@ public sealed class HubStoreTests
         Assert.Equal("new", await last.TakeAsync());
     }
 
+    [Fact]
+    public async Task A_device_that_subscribes_to_everything_gets_no_answers_of_the_hub()
+    {
+        await using var hub = new Hub(_leafPort);
+        await using var edge = new Edge(_leafPort);
+        await hub.GetAsync();
+        using var display = await edge.ConnectAsync(new Hello());
+        await display.SubscribeAsync("#", 1);
+        using var sensor = await edge.ConnectAsync(new Hello());
+        await sensor.PublishAsync("reading", "1");
+        Assert.Equal("reading", (await display.ReceiveAsync()).Topic);
+    }
+
+    /// <summary>The leaf's notices are among these subjects. On one without its name, each message would make all other leaves read their logs.</summary>
+    [Fact]
+    public async Task Nats_users_cannot_get_round_their_permissions_by_the_subjects_of_the_streams()
+    {
+        await using var hub = new Hub(_leafPort);
+        await using var edge = new Edge(_leafPort)
+        {
+            More = """
+                no_auth_user: device
+                authorization {
+                  users: [ { user: device }, { user: guest, password: g, permissions { publish { deny: "door.>" }, subscribe { deny: "door.>" } } } ]
+                }
+                """,
+        };
+        await hub.GetAsync();
+        using var door = await edge.ConnectAsync(new Hello());
+        await door.SubscribeAsync("door/open", 1);
+        await using var guest = new NatsClient($"nats://guest:g@127.0.0.1:{(await edge.GetAsync()).Port}");
+        await using var seen = await guest.Connection.SubscribeCoreAsync<string>("$MQTT.>");
+        await guest.PublishAsync("$MQTT.at.shop%2E1.log.door.open", "forged", new() { ["Nmqtt-Pub"] = "1" });
+        await guest.PingAsync();
+        using var owner = await edge.ConnectAsync(new Hello());
+        await owner.PublishAsync("door/open", "1234");
+        var command = await door.TakeAsync();
+
+        await guest.PublishAsync("$MQTT.end", "");
+        var subjects = await seen.Msgs.ReadAllAsync().Select(static message => message.Subject).TakeWhile(static one => one != "$MQTT.end").ToListAsync();
+        Assert.Equal(("1234", "$MQTT.events.connected"), (command, string.Join(' ', subjects.Distinct())));
+    }
+
+    [Fact]
+    public async Task Filters_that_do_not_fit_the_session_are_refused_and_the_others_are_served_in_order()
+    {
+        await using var hub = new Hub(_leafPort) { More = "max_payload: 20000" };
+        await using var edge = new Edge(_leafPort) { More = hub.More };
+        await hub.GetAsync();
+        var (hello, topics) = (Hello.Lasting(5), Enumerable.Range(0, 120).Select(static number => new string('t', 150) + number).ToArray());
+        using var first = await edge.ConnectAsync(hello);
+        var results = await first.SubscribeAsync([.. topics.Select(static topic => ($"{topic}/#", 1))]);
+        Assert.Equal([1, 0x97], results.Distinct());
+        await first.DisconnectAsync();
+
+        // The patterns of these filters are too long for one request.
+        string[] payloads = ["0", "1", "2", "3"];
+        using var publisher = await edge.ConnectAsync(new Hello());
+        foreach (var (number, payload) in payloads.Index())
+        {
+            await publisher.PublishAsync(topics[number % 2 * 75], payload);
+        }
+
+        using var back = await edge.ConnectAsync(hello);
+        foreach (var payload in payloads)
+        {
+            Assert.Equal(payload, await back.TakeAsync());
+        }
+    }
+
+    /// <summary>The record and its list of filters would fit one by one. But a connection and a sweep write the session whole.</summary>
+    [Fact]
+    public async Task No_session_is_stored_that_is_too_large_to_be_written_again()
+    {
+        await using var hub = new Hub(_leafPort) { More = "max_payload: 100000" };
+        await using var edge = new Edge(_leafPort) { More = hub.More };
+        await hub.GetAsync();
+        var hello = Hello.Lasting(5) with { WillTopic = "state", WillProperties = [0x18, .. Four(600), 0x03, .. Text(new string('w', 35_000))] };
+        using var first = await edge.ConnectAsync(hello);
+        var filters = Enumerable.Range(0, 1100).SelectMany(static number => (byte[])[.. Text(new string('t', 35) + number), 1]);
+        await first.SendAsync(Packet(0x82, [.. Two(1), 0, .. filters]));
+        await first.ReadAsync();
+        (await ConnectAsync(edge.Port, hello)).Dispose();
+    }
+
+    /// <summary>Otherwise it would store nothing of its NATS clients, and publish no will after a crash of the other.</summary>
+    [Fact]
+    public async Task A_server_without_devices_learns_of_the_streams_that_another_of_its_cluster_has_created()
+    {
+        var routePort = FreePort.Find();
+        await using var hub = new Hub(_leafPort);
+        await using var idle = new Edge(_leafPort) { Name = "idle", More = $"cluster {{ name: shop, listen: \"127.0.0.1:{routePort}\" }}" };
+        await using var busy = new Edge(_leafPort)
+        {
+            More = $"cluster {{ name: shop, listen: \"127.0.0.1:{FreePort.Find()}\", routes: [ \"nats://127.0.0.1:{routePort}\" ] }}",
+        };
+        await using var nats = new NatsClient($"nats://127.0.0.1:{(await hub.GetAsync()).Port}");
+        await using var asked = await nats.Connection.SubscribeCoreAsync<string>("$JS.hub.API.STREAM.INFO.*");
+        await nats.PingAsync();
+        var server = await idle.GetAsync();
+        await asked.Msgs.ReadAsync().AsTask().WaitAsync(Timeouts.Long);
+
+        using var device = await busy.ConnectAsync(Hello.Lasting());
+        await device.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => await server.ReadMetricAsync("bayou_mqtt_sessions_away") == 1);
+    }
+
     private sealed class Hub(int leafPort) : RunningServer
     {
+        public string More { get; init; } = "";
+
         protected override string Configuration =>
-            $"jetstream {{ domain: hub }}\nleafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}";
+            $"jetstream {{ domain: hub }}\nleafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}\n{More}";
     }
 
     private sealed class Edge(int leafPort) : RunningServer
     {
         public int Port { get; } = FreePort.Find();
 
+        public string Name { get; init; } = "shop.1";
+
+        public string More { get; init; } = "";
+
         protected override string Configuration => $$"""
-            server_name: "shop.1"
+            server_name: "{{Name}}"
+            {{More}}
             mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub }
             leafnodes { remotes: [ { url: "nats://127.0.0.1:{{leafPort}}" } ] }
             """;

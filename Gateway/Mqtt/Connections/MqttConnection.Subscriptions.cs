@@ -191,6 +191,12 @@ internal sealed partial class MqttConnection
                 return Refuse(record, ReasonCode.QuotaExceeded, $"the session's filters would have more than {MaxSessionFilterBytes} bytes");
             }
 
+            if (former is null && _subscriptions.StoredBytes + SessionStore.SizeOf(record) > _account!.Stores.Sessions.MaxSubscriptionBytes)
+            {
+                CountLimit("mqtt.session_bytes");
+                return Refuse(record, ReasonCode.QuotaExceeded, "the session's subscriptions would take more than three quarters of max_payload");
+            }
+
             if (Listen(record, out var subscription) is not ReasonCode.Success and var refusal)
             {
                 return refusal;

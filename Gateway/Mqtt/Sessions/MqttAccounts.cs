@@ -53,7 +53,7 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
     public bool MayHaveStreams(Account account) => jetStream is null || account.HasJetStream;
 
     /// <summary>Serves an account without a client if it has sessions that are not known here: those that nats-server has left, or those at the hub.</summary>
-    public Task OpenUnknownAsync(Account account) => jetStream is null ? (HubOf(account) is { HasAnswered: false } hub ? hub.LookUpAsync() : Task.CompletedTask)
+    public Task OpenUnknownAsync(Account account) => jetStream is null ? (HubOf(account) is { MayExist: true } hub ? hub.LookUpAsync() : Task.CompletedTask)
         : jetStream.Find(account.Name).Streams.Account.FindInCatalog(NatsServerSessions.StreamName) is not null ? OpenAsync(account)
         : Task.CompletedTask;
 

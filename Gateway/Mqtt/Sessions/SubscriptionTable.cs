@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Mqtt.Stores;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -25,6 +26,9 @@ internal sealed class SubscriptionTable
 
     /// <summary>The bytes of all filters together.</summary>
     public int Bytes { get; private set; }
+
+    /// <summary>The bytes that all subscriptions take in the record.</summary>
+    public int StoredBytes { get; private set; }
 
     public bool HasNoLocal => _noLocalCount > 0;
 
@@ -72,6 +76,7 @@ internal sealed class SubscriptionTable
         _changes.Add((subscription, sign > 0));
         Levels += sign * (record.Filter.AsSpan().Count('/') + 1);
         Bytes += sign * Encoding.UTF8.GetByteCount(record.Filter);
+        StoredBytes += sign * SessionStore.SizeOf(record);
         _noLocalCount += record.NoLocal ? sign : 0;
         foreach (var pattern in subscription.LogPatterns)
         {

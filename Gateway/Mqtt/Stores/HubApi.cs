@@ -16,30 +16,37 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// <summary>Sends an account's requests to the JetStream of a hub. None is repeated: a failure ends a device's connection, or a sweep. Any thread.</summary>
 internal sealed class HubApi : IInternalSubscriber, IDisposable
 {
-    private readonly string _inbox = $"_INBOX.{Chance.SecretHex(16)}.";
+    private readonly string _inbox;
     private readonly AwaitedReplies<string, ReceivedMessage> _waiting = new();
     private readonly InternalPublishers _publishers;
-    private readonly IDisposable[] _subscriptions;
+    private readonly IDisposable _replies;
+    private readonly Lazy<IDisposable> _listening;
     private readonly TimeProvider _time;
     private readonly string _domain;
-    private readonly byte[] _notices;
+    private readonly string _notices;
     private TaskCompletionSource _noticed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _count;
 
     /// <param name="account">The account at the leaf.</param>
     /// <param name="domain">The domain of the hub.</param>
+    /// <param name="prefix">The beginning of the leaf's own subjects. Answers come there too, since any device may subscribe to an inbox.</param>
     /// <param name="time">The clock for timeouts.</param>
-    public HubApi(Account account, string domain, TimeProvider time)
+    public HubApi(Account account, string domain, string prefix, TimeProvider time)
     {
-        (_publishers, _domain, _time, _notices) = (new InternalPublishers(account.Router), domain, time, "$MQTT.server.logged"u8.ToArray());
-        _subscriptions =
-        [
-            account.Router.SubscribeWithImports(Encoding.ASCII.GetBytes(_inbox + "*"), this), account.Router.SubscribeWithImports(_notices, this),
-        ];
+        (_publishers, _domain, _time) = (new InternalPublishers(account.Router), domain, time);
+        (_inbox, _notices) = ($"{prefix}reply.{Chance.SecretHex(16)}.", $"{prefix}logged");
+        _replies = account.Router.SubscribeWithImports(Encoding.ASCII.GetBytes(_inbox + "*"), this);
+        _listening = new(() => account.Router.SubscribeWithImports(Encoding.ASCII.GetBytes(_notices), this));
     }
 
     /// <summary>Completes with the next <see cref="Notify"/> at a server of the leaf.</summary>
     public Task Noticed => Volatile.Read(ref _noticed).Task;
+
+    /// <summary>Whether a server of the leaf has called <see cref="Listen"/>.</summary>
+    public bool HasListener => _publishers.HasSubscriber(_notices);
+
+    /// <summary>Subscribes to the notices, once the streams are known.</summary>
+    public void Listen() => _ = _listening.Value;
 
     public void Notify() => _publishers.SendWithHeaders(_notices, headers: [], payload: []);
 
@@ -55,11 +62,15 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
 
     public MqttException Failure(string text) => new(ReasonCode.ServerUnavailable, $"the JetStream of domain {_domain} {text}");
 
-    public void Dispose() => Array.ForEach(_subscriptions, static subscription => subscription.Dispose());
+    public void Dispose()
+    {
+        _replies.Dispose();
+        _listening.Value.Dispose();
+    }
 
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
     {
-        if (message.Subject.SequenceEqual(_notices))
+        if (Ascii.Equals(message.Subject, _notices))
         {
             Interlocked.Exchange(ref _noticed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         }

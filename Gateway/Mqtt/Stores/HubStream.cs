@@ -28,6 +28,9 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     private const int PageLength = 512;
     private const int PageBytes = 1 << 20;
 
+    /// <summary>Room for all that a scan says besides its filters.</summary>
+    private const int ScanRoomBytes = 128;
+
     /// <summary>Limit on the bytes of unanswered messages. A leaf connection with much more waiting would be closed as slow.</summary>
     private const int MaxOpenBytes = 16 << 20;
 
@@ -43,6 +46,8 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     /// <summary>Whether the servers of the leaf are told of each new message, for <see cref="FollowAsync"/>.</summary>
     public bool IsFollowed { get; init; }
+
+    public override int MaxMessageBytes => maxPayloadBytes;
 
     /// <summary>The log is read this often without a notice, since one may be lost.</summary>
     private TimeSpan PollInterval => CallTimes.Of(services.Time).JobPause * 3;
@@ -69,32 +74,22 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         return !HeaderBlock.HasStatus(answer.Headers) ? Open(answer) : HasStatus(answer, "404"u8) ? null : throw Unreadable();
     }
 
+    /// <summary>Filters that are too long for one request take several. Their pages may overlap, so the pending count is then that of the largest.</summary>
     public override async Task<ScanPage> ScanAsync(string[] filters, ulong after, long count)
     {
-        var request = new JsonObject
+        var parts = Divide(filters);
+        if (parts is [var all])
         {
-            ["next_by_subjects"] = new JsonArray([.. filters.DefaultIfEmpty(">").Select(filter => JsonValue.Create(_prefix + filter))]),
-            ["seq"] = after > 0 ? after + 1 : 0,
-            ["batch"] = Math.Max(1, count),
-            ["max_bytes"] = PageBytes,
-        };
-        List<ReceivedMessage> answers = [];
-        var end = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request, answer =>
-        {
-            answers.Add(answer);
-            return HeaderBlock.HasStatus(answer.Headers);
-        });
-        if (HasStatus(end, "404"u8))
-        {
-            return new ScanPage([], 0);
+            return await ScanOnceAsync(all, after, count);
         }
 
-        // Each answer names the message before it, which shows those that a broken connection has lost.
-        var messages = answers.SkipLast(1).Select(Open).ToArray();
-        var named = answers.Select(static answer => ReadNumber(answer, "Nats-Last-Sequence"u8));
-        return HasStatus(end, "204"u8) && named.SequenceEqual(messages.Select(static message => message.Sequence).Prepend(0UL))
-            ? new ScanPage(messages, ReadNumber(end, "Nats-Num-Pending"u8))
-            : throw Unreadable();
+        // The pages are read at different moments. All are complete only up to an earlier end, and up to the last message of one that has more.
+        var end = (await InspectAsync(new StreamQuestion())).LastSequence;
+        var pages = await Task.WhenAll(parts.Select(part => ScanOnceAsync(part, after, count)));
+        end = pages.Where(static page => page.PendingCount > 0).Select(page => page.Messages is [.., var last] ? last.Sequence : after).Append(end).Min();
+        var found = pages.SelectMany(static page => page.Messages).DistinctBy(static one => one.Sequence).OrderBy(static one => one.Sequence).ToList();
+        var taken = found.TakeWhile((message, place) => message.Sequence <= end && place < Math.Max(1, count)).ToArray();
+        return new ScanPage(taken, Math.Max((ulong)(found.Count - taken.Length), pages.Max(static page => page.PendingCount)));
     }
 
     public override async Task<StreamExcerpt> FollowAsync(ulong after)
@@ -195,6 +190,53 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
             reason => PubAck.ErrorOf(new(Place: 0, reason)).Description == text);
         return code == ApiErrors.StreamWrongLastSequence(0).ErrorCode ? new(Place: 0, PublishRefusal.WrongLastSequence)
             : new(Place: 0, isFull || code == ApiErrors.InsufficientResources.ErrorCode ? PublishRefusal.AccountFull : PublishRefusal.Other, Detail: text);
+    }
+
+    private List<JsonArray> Divide(string[] filters)
+    {
+        var (parts, room) = (new List<JsonArray>(), 0);
+        foreach (var filter in filters.DefaultIfEmpty(">").Select(filter => (JsonNode)JsonValue.Create(_prefix + filter)))
+        {
+            var bytes = filter.ToJsonString().Length + 1;
+            if (bytes > room)
+            {
+                parts.Add([]);
+                room = maxPayloadBytes - ScanRoomBytes;
+            }
+
+            parts[^1].Add(filter);
+            room -= bytes;
+        }
+
+        return parts;
+    }
+
+    private async Task<ScanPage> ScanOnceAsync(JsonArray filters, ulong after, long count)
+    {
+        var request = new JsonObject
+        {
+            ["next_by_subjects"] = filters,
+            ["seq"] = after > 0 ? after + 1 : 0,
+            ["batch"] = Math.Max(1, count),
+            ["max_bytes"] = PageBytes,
+        };
+        List<ReceivedMessage> answers = [];
+        var end = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request, answer =>
+        {
+            answers.Add(answer);
+            return HeaderBlock.HasStatus(answer.Headers);
+        });
+        if (HasStatus(end, "404"u8))
+        {
+            return new ScanPage([], 0);
+        }
+
+        // Each answer names the message before it, which shows those that a broken connection has lost.
+        var messages = answers.SkipLast(1).Select(Open).ToArray();
+        var named = answers.Select(static answer => ReadNumber(answer, "Nats-Last-Sequence"u8));
+        return HasStatus(end, "204"u8) && named.SequenceEqual(messages.Select(static message => message.Sequence).Prepend(0UL))
+            ? new ScanPage(messages, ReadNumber(end, "Nats-Num-Pending"u8))
+            : throw Unreadable();
     }
 
     private async Task AnswerAsync(StreamingConnection sender, int ticket, Task<(ulong Sequence, PublishVerdict? Verdict)> storing)

@@ -18,6 +18,9 @@ internal abstract class MqttStream(StreamSettings settings)
 {
     public StreamSettings Settings => settings;
 
+    /// <summary>Limit on the headers and the payload of a message together.</summary>
+    public virtual int MaxMessageBytes => int.MaxValue;
+
     /// <summary>The sender of what the server stores of its own accord.</summary>
     public StreamingConnection Server { get; } = new();
 

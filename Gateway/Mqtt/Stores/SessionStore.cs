@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
@@ -27,6 +28,9 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     private const string ListPrefix = "filters.";
     private const int PageLength = 1024;
 
+    /// <summary>Room for the headers of a record.</summary>
+    private const int HeaderRoomBytes = 128;
+
     /// <summary>The record of a session that has ended stays for two sweeps. A sweeper that has missed it keeps messages for that session.</summary>
     private const int ShortestLifeSeconds = 6;
 
@@ -35,6 +39,13 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
 
     /// <summary>The time of the records.</summary>
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Limit on the stored subscriptions of a session. The rest of a message is left for its will and its deliveries.</summary>
+    public int MaxSubscriptionBytes => stream.MaxMessageBytes / 4 * 3;
+
+    /// <summary>The bytes that a subscription takes in a record.</summary>
+    public static int SizeOf(SubscriptionRecord subscription) =>
+        JsonSerializer.SerializeToUtf8Bytes(subscription, SessionJson.Default.SubscriptionRecord).Length + 1;
 
     /// <summary>A token that stands for a client id, which may be long and have any character.</summary>
     public static string KeyOf(string clientId) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
@@ -73,27 +84,32 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     }
 
     /// <summary>Replaces one version of a session, and returns the new one; null if that version is not the current one.</summary>
-    public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record)
+    /// <remarks>The record must fit one message with the <paramref name="listBytes"/> of its list, since the next writer stores it whole.</remarks>
+    public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record, int listBytes = 0)
     {
+        var payload = JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord);
+        if (listBytes > 0 && payload.Length + listBytes + HeaderRoomBytes > stream.MaxMessageBytes)
+        {
+            throw new MqttException(ReasonCode.QuotaExceeded, "the session is larger than max_payload");
+        }
+
         var life = record is { Will: null, End: { } end }
             ? string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(ShortestLifeSeconds, 1 + ((end - Now) / 1000))}\r\n")
             : "";
         var headers = string.Create(CultureInfo.InvariantCulture, $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\n{life}\r\n");
-        return stream.WriteAsync(
-            Encoding.ASCII.GetBytes(Prefix + key), Encoding.ASCII.GetBytes(headers),
-            JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord));
+        return stream.WriteAsync(Encoding.ASCII.GetBytes(Prefix + key), Encoding.ASCII.GetBytes(headers), payload);
     }
 
-    /// <summary>Stores the subscriptions of a record in one of the session's places, and returns their sequence; null if the version is not current.</summary>
-    public Task<ulong?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record)
+    /// <summary>Stores the subscriptions of a record in one of the session's places; null if the version is not current.</summary>
+    public async Task<(ulong Sequence, int Bytes)?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record)
     {
         var headers = string.Create(
             CultureInfo.InvariantCulture,
             $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\nNats-Expected-Last-Subject-Sequence-Subject: {Prefix}{key}\r\n\r\n");
         var list = new SessionRecord { ClientId = record.ClientId, Subscriptions = record.Subscriptions };
-        return stream.WriteAsync(
-            Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{ListPrefix}{key}.{place}")), Encoding.ASCII.GetBytes(headers),
-            JsonSerializer.SerializeToUtf8Bytes(list, SessionJson.Default.SessionRecord));
+        var subject = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{ListPrefix}{key}.{place}"));
+        var payload = JsonSerializer.SerializeToUtf8Bytes(list, SessionJson.Default.SessionRecord);
+        return await stream.WriteAsync(subject, Encoding.ASCII.GetBytes(headers), payload) is { } sequence ? (sequence, payload.Length) : null;
     }
 
     /// <summary>Removes a list if its session is gone, or was written whole after it. No record can refer to it again then.</summary>

@@ -15,8 +15,8 @@ internal sealed class SessionWriter(SessionStore store, string key, Func<Task<bo
     /// <summary>Null until the session is large.</summary>
     private bool? _mayList;
 
-    /// <summary>The sequence of the list to which the stored record refers; null for none.</summary>
-    private ulong? _list;
+    /// <summary>The list to which the stored record refers; null for none.</summary>
+    private (ulong Sequence, int Bytes)? _list;
 
     /// <summary>The lists take two places in turn, so that a new one never replaces the one that is in use.</summary>
     private int _place;
@@ -41,7 +41,8 @@ internal sealed class SessionWriter(SessionStore store, string key, Func<Task<bo
                 record = record with { Subscriptions = [], List = new() };
             }
 
-            return await store.TryWriteAsync(key, version, _list is { } list ? record with { List = record.List! with { Sequence = list } } : record);
+            record = _list is { } list ? record with { List = record.List! with { Sequence = list.Sequence } } : record;
+            return await store.TryWriteAsync(key, version, record, _list?.Bytes ?? 0);
         }
         catch
         {

@@ -1,6 +1,8 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 
@@ -14,12 +16,13 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
 {
     private const int UsualReplicas = 3;
 
-    private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, services.Time);
-    private readonly string _leaf = Uri.EscapeDataString(settings.Options.MqttSite!).Replace(".", "%2E", StringComparison.Ordinal);
+    private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, PrefixOf(NameOf(settings)), services.Time);
+    private readonly string _leaf = NameOf(settings);
     private volatile HubStream[] _streams = [];
+    private volatile bool _hasAnswered;
 
-    /// <summary>Whether the hub has said which streams it has.</summary>
-    public bool HasAnswered { get; private set; }
+    /// <summary>Whether the hub has yet to say which streams it has, or another server of the leaf may have created them since.</summary>
+    public bool MayExist => !_hasAnswered || _hub.HasListener;
 
     /// <summary>Null until all are known, and once one is gone.</summary>
     public MqttStreams? Current => _streams is [{ IsGone: false } sessions, { IsGone: false } log, { IsGone: false } retained]
@@ -47,18 +50,23 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
             await sessions.ScanAsync(["none"], after: 0, count: 1);
         }
 
-        HasAnswered = true;
+        _hasAnswered = true;
         if (Current is null && Array.TrueForAll(found, static stream => stream is not null))
         {
+            _hub.Listen();
             _streams = found!;
         }
     }
 
     public void Dispose() => _hub.Dispose();
 
+    private static string NameOf(CurrentSettings settings) => Uri.EscapeDataString(settings.Options.MqttSite!).Replace(".", "%2E", StringComparison.Ordinal);
+
+    private static string PrefixOf(string leaf) => $"{Encoding.ASCII.GetString(SubjectRules.MqttAtHubPrefix)}{leaf}.";
+
     private async Task<HubStream?> FindAsync(string kind, bool creates, JsonObject config)
     {
-        var (name, subject) = ($"$MQTT_{kind}_{_leaf}", $"$MQTT.at.{_leaf}.{kind}.>");
+        var (name, subject) = ($"$MQTT_{kind}_{_leaf}", $"{PrefixOf(_leaf)}{kind}.>");
         var info = await _hub.AskAsync($"STREAM.INFO.{name}", []);
         if (HubStream.ErrorCodeOf(info) == ApiErrors.StreamNotFound.ErrorCode)
         {

@@ -43,7 +43,8 @@ public sealed class ConnectionPermissions : IPublishRights
             return false;
         }
 
-        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty && (!SubjectRules.IsLiteral(subject) || !SubjectRules.OriginalOf(subject).IsEmpty))
+        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty
+            && (!SubjectRules.IsLiteral(subject) || !SubjectRules.OriginalOf(subject).IsEmpty || subject.StartsWith(SubjectRules.MqttAtHubPrefix)))
         {
             _hidden = _rules.Subscribe.Denied;
         }
@@ -55,8 +56,8 @@ public sealed class ConnectionPermissions : IPublishRights
     [MethodImpl(MethodImplOptions.NoInlining)]
     public bool AllowDelivery(in PublishedMessage message)
     {
-        if (_hidden is { } hidden
-            && (hidden.Match(message.Subject) || (SubjectRules.OriginalOf(message.Subject) is { IsEmpty: false } original && hidden.Match(original))))
+        if (_hidden is { } hidden && (hidden.Match(message.Subject) || message.Subject.StartsWith(SubjectRules.MqttAtHubPrefix)
+            || (SubjectRules.OriginalOf(message.Subject) is { IsEmpty: false } original && hidden.Match(original))))
         {
             return false;
         }

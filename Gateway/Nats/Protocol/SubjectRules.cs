@@ -9,6 +9,9 @@ public static class SubjectRules
     /// <summary>The beginning of the subjects on which MQTT messages of QoS 1 and 2 travel a second time.</summary>
     public static ReadOnlySpan<byte> MqttCopyPrefix => "$MQTT.msgs."u8;
 
+    /// <summary>The subjects on which a leaf without JetStream writes and reads the streams of MQTT at its hub. They carry messages of any topic.</summary>
+    public static ReadOnlySpan<byte> MqttAtHubPrefix => "$MQTT.at."u8;
+
     private static ReadOnlySpan<byte> GatewayReplyPrefix => "_GR_."u8;
 
     /// <summary><c>*</c> as a whole token.</summary>
@@ -76,10 +79,10 @@ public static class SubjectRules
 
     /// <summary>Whether the reply subject is reserved for servers, so that clients may not use it.</summary>
     public static bool IsReservedReply(ReadOnlySpan<byte> replyTo) =>
-        replyTo.StartsWith("_R_."u8) || replyTo.StartsWith(GatewayReplyPrefix) || replyTo.StartsWith("$JS.ACK."u8);
+        replyTo.StartsWith("_R_."u8) || IsReservedForServers(replyTo) || replyTo.StartsWith("$JS.ACK."u8);
 
     /// <summary>Whether the subject is reserved for servers, so that clients may not publish to it.</summary>
-    public static bool IsReservedForServers(ReadOnlySpan<byte> subject) => subject.StartsWith(GatewayReplyPrefix);
+    public static bool IsReservedForServers(ReadOnlySpan<byte> subject) => subject.StartsWith(GatewayReplyPrefix) || subject.StartsWith(MqttAtHubPrefix);
 
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
     public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
