@@ -54,6 +54,9 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>The first message for which the hub has had no stream, and since when; null once it has passed.</summary>
     private (ulong Sequence, long Since)? _unwanted;
 
+    /// <summary>The first message that only a stream outside of the hub's list has stored, and since when; null once a listed one has.</summary>
+    private (ulong Sequence, long Since)? _unlisted;
+
     /// <summary>Tells of the last message that was set aside or refused again.</summary>
     private string? _asideReason;
 
@@ -201,6 +204,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var wasAside = _queue.IsOffering;
         await _queue.FinishAsync(messages, aside, end);
         _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
+        _unlisted = _unlisted is { } unlisted && _acks.IsStored(unlisted.Sequence) && CanAskHub ? null : _unlisted;
         _refused.NoteFinished(messages[^1].Sequence, _queue.HasAside);
         _acks.ForgetBefore(messages[^1].Sequence + 1);
         hub.Count(storedCount: messages.Length - aside.Count, asideCount: wasAside ? 0 : aside.Count);
@@ -293,7 +297,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         foreach (var (place, message) in burst.Index().Where(one => !_acks.IsStored(one.Item.Sequence)))
         {
             var refusal = unsent.GetValueOrDefault(message.Sequence) ?? _acks.FindRefusal(message.Sequence)
-                ?? await AskAboutSilenceAsync(streams, message, end);
+                ?? (await MayBeImportedAsync(streams, message, end) ? null : await AskAboutSilenceAsync(streams, message, end));
             if (refusal is null || !(SetsAside(refusal) || (refusal.IsOfStream && !IsStrict && _refused.Judge(message))))
             {
                 return new Outcome(place, refusal?.Reason ?? _acks.ExplainSilence(message.Sequence)) { Aside = aside, IsRefused = refusal?.IsOfStream is true };
@@ -303,6 +307,27 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         }
 
         return new Outcome(burst.Length, null) { Aside = aside };
+    }
+
+    /// <summary>
+    /// Whether the stream that has stored a message may be in another account of a hub without a domain, and so be missing from its list. That is assumed once
+    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if the stream that last acknowledged is gone.
+    /// </summary>
+    private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
+    {
+        if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || await streams.TakeAnyAsync([message.Subject], end) is not false
+            || (_acks.LastListed is { } last && !await streams.IncludeAsync(last, end)))
+        {
+            return false;
+        }
+
+        _unlisted ??= (message.Sequence, time.GetTimestamp());
+        if (time.GetElapsedTime(_unlisted.Value.Since) >= UnwantedTime)
+        {
+            (_acks.Receiver, _needsList) = (_acks.Receiver with { Listed = null }, false);
+        }
+
+        return true;
     }
 
     /// <summary>

@@ -25,6 +25,9 @@ internal sealed class HubAcks(TimeProvider time)
     /// <summary>Is set whenever a stream that is not the receiver answers a message that waits.</summary>
     public bool HasHeardStranger { get; set; }
 
+    /// <summary>The stream of the hub's list that last stored a message; null for none.</summary>
+    public string? LastListed { get; private set; }
+
     public string Subjects => _inbox + "*";
 
     /// <summary>Notes that a message is sent, and returns the subject for its answer.</summary>
@@ -71,6 +74,9 @@ internal sealed class HubAcks(TimeProvider time)
     }
 
     public bool IsStored(ulong sequence) => _answers.TryGetValue(sequence, out var error) && error is null;
+
+    /// <summary>Whether a stream has stored a message that is like the hub's in having no domain, but is not in its list.</summary>
+    public bool IsStoredByUnlisted(ulong sequence) => Receiver.Listed is not null && _sent.GetValueOrDefault(sequence) is { Domain: null or "" };
 
     public HubRefusal? FindRefusal(ulong sequence) =>
         _answers.GetValueOrDefault(sequence) is { } refusal ? refusal with { Reason = refusal.Reason + DescribeRival(sequence) } : null;
@@ -130,10 +136,11 @@ internal sealed class HubAcks(TimeProvider time)
         if (!Receiver.MayHaveSent(ack))
         {
             HasHeardStranger = true;
-            _sent[sequence] = ack.Error is null ? ack : _sent[sequence];
+            _sent[sequence] = ack.Error is null && _sent[sequence] is not { Domain: null or "" } ? ack : _sent[sequence];
         }
         else if (ack.Error is null)
         {
+            LastListed = Receiver.Listed is null ? LastListed : ack.Stream;
             if (Receiver.IsNamed || _rivals.HaveStored(sequence))
             {
                 _answers[sequence] = null;

@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="Stream">The name of the only one; null for any.</param>
 internal sealed record HubReceiver(string? Domain, string? Stream)
 {
-    /// <summary>The streams that a hub without a domain has named as its own; null if it has not been asked, or cannot be.</summary>
+    /// <summary>The streams that a hub without a domain has named as its own; null if it has not been asked, cannot be, or names none that answers.</summary>
     public string[]? Listed { get; init; }
 
     /// <summary>Whether the streams of other leaves can be told from it.</summary>

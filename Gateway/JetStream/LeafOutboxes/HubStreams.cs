@@ -53,6 +53,20 @@ internal sealed class HubStreams(RemoteApi api)
         return all;
     }
 
+    /// <summary>Whether the hub says that it has a stream of this name.</summary>
+    public async Task<bool> IncludeAsync(string stream, CancellationToken end)
+    {
+        try
+        {
+            return await _messages.ListStreamsAsync(">", end) is { } names && names.Contains(stream, StringComparer.Ordinal);
+        }
+        catch (IOException)
+        {
+            // It is asked again after the next try.
+            return false;
+        }
+    }
+
     private async Task<bool?> AskAsync(string pattern, CancellationToken end)
     {
         try

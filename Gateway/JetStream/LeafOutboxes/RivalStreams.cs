@@ -4,7 +4,7 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
 /// <summary>
-/// Judges acks where the hub has no domain, cannot be asked for its streams, and the settings name none. Any stream may then be the hub's, so a message is
+/// Judges acks where the hub has no domain, and neither it nor the settings name its stream. Any stream may then be the hub's, so a message is
 /// stored once all streams that answer on its subject have it. They are learned from their answers. One caller at a time.
 /// </summary>
 internal sealed class RivalStreams(TimeProvider time)

@@ -398,15 +398,36 @@ public sealed class ForwardingTests : IAsyncDisposable
     }
 
     [Fact, Trait("Stage", "long")]
-    public async Task A_hub_without_a_domain_may_import_its_stream_into_an_account_without_JetStream()
+    public async Task Another_leaf_does_not_stand_in_for_a_stream_that_a_hub_without_a_domain_has_lost()
     {
-        const string Accounts = """
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(), domain: ""), "centre");
+        await centre.Connection.AskJetStreamAsync("STREAM.CREATE.A", """{"name":"A","subjects":["SALES.a"]}""");
+        await centre.Connection.AskJetStreamAsync("STREAM.CREATE.B", """{"name":"B","subjects":["SALES.b"]}""");
+        var depot = await StartDepotAsync("\"max_msgs_per_subject\":1");
+        var shop = await StartShopAsync(LoginAt(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await SettleAsync(till, depot);
+        await till.PublishAsync("SALES.a", "1");
+        await UntilAsync(() => CountAsync(till, Outbox), static count => count == 0);
+
+        await centre.Connection.AskJetStreamAsync("STREAM.DELETE.A");
+        await till.PublishAsync("SALES.a", "2");
+
+        await UntilAsync(
+            async () => await CountAsync(till, Outbox) == 0 || shop.Log.Contains("aside", StringComparison.Ordinal), static isOver => isOver);
+        Assert.Equal(1, await CountAsync(till, Outbox));
+    }
+
+    [Theory, InlineData("disabled"), InlineData("enabled"), Trait("Stage", "long")]
+    public async Task A_hub_without_a_domain_may_import_its_stream_from_another_account(string jetStream)
+    {
+        var accounts = $$"""
             accounts {
               A { jetstream: enabled, users: [ { user: centre, password: centre } ], exports: [ { service: "SALES.>" } ] }
-              B { users: [ { user: shop, password: shop } ], imports: [ { service: { account: A, subject: "SALES.>" } } ] }
+              B { jetstream: {{jetStream}}, users: [ { user: shop, password: shop } ], imports: [ { service: { account: A, subject: "SALES.>" } } ] }
             }
             """;
-        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, Accounts, domain: ""), "centre");
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, accounts, domain: ""), "centre");
         await centre.CreateAsync("SALES");
         var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(_port)));
 
