@@ -12,9 +12,9 @@ public static class DeniedSubjects
 {
     private const string Header = "Bayou-Denied-Subject:";
 
-    /// <summary>Whether a stream must store a message under the subject that it was delivered to.</summary>
+    /// <summary>Whether a stream must store a message under the subject that it was sent to, and without the header, which a client may have set.</summary>
     public static bool HasOne(in PublishedMessage message) =>
-        !message.StoredSubject.IsEmpty && (message.Publisher?.MayName(message.StoredSubject) is false || IsMarked(message.Headers));
+        (!message.StoredSubject.IsEmpty && message.Publisher?.MayName(message.StoredSubject) is false) || IsMarked(message.Headers);
 
     /// <summary>The message as a stream is to store it.</summary>
     public static PublishedMessage Drop(scoped in PublishedMessage message) =>
@@ -31,7 +31,7 @@ public static class DeniedSubjects
     internal static PublishedMessage Mark(scoped in PublishedMessage message) =>
         With(message, HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
 
-    private static bool IsMarked(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, "Bayou-Denied-Subject"u8).IsEmpty;
+    private static bool IsMarked(ReadOnlySpan<byte> headers) => !headers.IsEmpty && !HeaderBlock.Find(headers, "Bayou-Denied-Subject"u8).IsEmpty;
 
     private static PublishedMessage With(scoped in PublishedMessage message, byte[] headers) =>
         message with { Headers = headers, HeaderSizeDigits = DigitsOf(headers.Length), TotalSizeDigits = DigitsOf(headers.Length + message.Payload.Length) };

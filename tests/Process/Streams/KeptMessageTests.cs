@@ -108,6 +108,7 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     [Theory]
     [InlineData("NATS/1.0 408 Request Timeout\r\nK: v\r\n\r\n", "NATS/1.0\r\nK: v\r\n\r\n")]
     [InlineData("NATS/1.0\r\nNats-Stream-Source: W 1000 > >\r\nK: v\r\nNats-Marker-Reason: MaxAge\r\n\r\n", "NATS/1.0\r\nK: v\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nBayou-Denied-Subject: true\r\nK: v\r\n\r\n", "NATS/1.0\r\nK: v\r\n\r\n")]
     [InlineData("NATS/1.0\r\nNats-Subject: a\r\n\r\n", "NATS/1.0\r\nNats-Subject: a\r\nBayou-Published-By: client\r\n\r\n")]
     public async Task WhatOnlyTheServerSays_MeansNothingFromAClient(string sent, string stored)
     {
