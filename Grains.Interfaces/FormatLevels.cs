@@ -78,7 +78,7 @@ public static class FormatLevels
     /// <summary>Requests that purge several subjects or remove several messages. Never stored, so it is enough that the silos know the level.</summary>
     public const int JoinedRemovals = 5;
 
-    /// <summary>Copies whose consumers are named after their leaf. An older leader would make other ones, so it is enough that all know the level.</summary>
+    /// <summary>Copies whose consumers are named after their leaf. An older leader would make other ones, so all must at least know the level.</summary>
     public const int SiteMarks = 5;
 
     /// <summary>A server that knows this level answers whether an empty one may replace a member. The level need not be in force.</summary>

@@ -25,9 +25,20 @@ internal static class SiteMark
             return logged;
         }
 
+        // After a way back an earlier version would make other consumers. A new copy ends that way, unless a server is away. An upgrade alone does not.
+        var isNew = stream.Created >= services.Started;
+        if (isNew)
+        {
+            await services.Host.RequireLevelAsync(FormatLevels.SiteMarks);
+        }
+        else if (services.Host.Level < FormatLevels.SiteMarks)
+        {
+            return logged;
+        }
+
         // An earlier version may have made consumers that have never brought a message. They are deleted once their successors exist.
         var former = services.Remote.NameConsumers(stream, site: 0);
-        var doubted = stream.Created < services.Started ? former.Used : [];
+        var doubted = isNew ? [] : former.Used;
         await channel.LogSourcesAsync(tail =>
             tail.Sources.Restore([new(Key, site), .. doubted.Select(one => ConsumerMarks.Write(former.Owner, one, mayExist: true))]));
         return site;

@@ -24,6 +24,9 @@ internal sealed class ConsumerRequests(
     /// <summary>How long a consumer's configuration is cached for checking pull requests.</summary>
     private static readonly TimeSpan ConfigLife = TimeSpan.FromSeconds(2);
 
+    /// <summary>The prefixes of the metadata by which a source or mirror names itself in its consumer.</summary>
+    private static readonly string[] CopyKinds = ["_nats.src", "_nats.mirror"];
+
     private readonly RecentlyUsed<(string Stream, string Consumer), (ConsumerConfig Config, string Channel, long Read)> _configs = new(time);
     private readonly ConsumerChanges _changes = new(grains, streams.Account.KeyOf, time);
 
@@ -211,9 +214,38 @@ internal sealed class ConsumerRequests(
             StartTime = start.StartTime,
         };
         var answer = await PutAsync(request with { Config = config }, stream, known, rights);
+        if (ApiErrors.ConsumerWQConsumerNotUnique.Equals(answer) && await TryDeletePredecessorAsync(stream, config))
+        {
+            answer = await PutAsync(request with { Config = config }, stream, known, rights);
+        }
+
         return answer is ApiError || known.Count == 0 ? answer
             : await _changes.RewindAsync(stream, name) is { Consumer: { } reset } ? Describe(reset)
             : ApiErrors.ConsumerNotFound;
+    }
+
+    /// <summary>
+    /// Deletes an idle consumer of a work queue that a copy of the same name and filters has made, if neither has a domain. A leaf without one may name its
+    /// consumer differently after the loss of its disk, and would be kept out for ever. The queue keeps its jobs.
+    /// </summary>
+    private async Task<bool> TryDeletePredecessorAsync(StreamSettings stream, ConsumerConfig config)
+    {
+        var grain = () => grains.GetStream(stream.Channel);
+        var former = CopyOf(config) is not { } copy ? null : (await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(null)))?
+            .FirstOrDefault(one => !one.IsBound && SettingsCodec.ConfigOf(one.Settings) is { Sourcing: true } other && CopyOf(other) == copy
+                && other.Filters.SequenceEqual(config.Filters));
+        if (former?.Settings.Name is not { } name
+            || await LeaderCalls.AtMostOnceAsync(time, grain, leader => leader.DeleteConsumerAsync(name, RequestDeadline.Left)) != true)
+        {
+            return false;
+        }
+
+        advisories.Tell(AdvisoryAction.Delete, stream.Name, name);
+        return true;
+
+        static string? CopyOf(ConsumerConfig consumer) => CopyKinds
+            .Where(kind => consumer.Metadata is { } keys && keys.ContainsKey($"{kind}.stream") && !keys.ContainsKey($"{kind}.domain"))
+            .Select(kind => $"{consumer.Metadata![$"{kind}.stream"]} {consumer.Metadata.GetValueOrDefault($"{kind}.acc")}").FirstOrDefault();
     }
 
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, WriteRights? rights)

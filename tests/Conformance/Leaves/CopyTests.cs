@@ -53,6 +53,25 @@ public sealed class CopyTests : Sites
         await UntilAsync(centre, "PRICES", "messages", 0);
     }
 
+    [Fact]
+    public async Task A_leaf_without_a_name_gets_its_work_queue_back_after_the_loss_of_its_disk()
+    {
+        var (hub, shops) = (Add('B', "hub"), Add("BB", "shop"));
+        Array.ForEach(shops, static shop => shop.IsNamed = false);
+        await Task.WhenAll([StartHubAsync(hub), .. shops.Select(shop => StartShopAsync(shop, hub, domain: null))]);
+        var (centre, tills) = (await hub.ConnectAsync(), await Task.WhenAll(shops.Select(static shop => shop.ConnectAsync())));
+        await CreateAsync(centre, "PRICES", """ "retention":"workqueue" """);
+        await CreateAsync(tills[0], "PRICES", Mirror);
+        await UntilAsync(centre, "PRICES", "consumer_count", 1);
+
+        await CreateAsync(tills[1], "PRICES", Mirror);
+        await shops[1].Process.WaitForLogAsync("(10100)");
+        await shops[0].KillAsync();
+        await centre.RequestAsync("PRICES", "price"u8);
+
+        await UntilAsync(tills[1], "PRICES", "messages", 1);
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task A_copy_that_moves_to_another_region_keeps_its_consumer()
     {

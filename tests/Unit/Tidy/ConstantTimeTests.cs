@@ -54,7 +54,7 @@ public sealed partial class ConstantTimeTests
         ["waits for what crosses a slow connection"] = """
             Forwarder.AckWait Forwarder.LongestSearch Forwarder.Pause Forwarder.UnwantedTime HubMessages.DeliveryTime HubSearch.Quick ListExchange.ListTimeout
             HubRequests.LateTime OtherHomes.Timeout OutboxQueue.OfferPause RefusedMessages.Patience RefusedMessages.ProbePause RefusedMessages.RoundTime
-            RivalStreams.SilenceTime
+            DeletedCopyJob.LongestWait RivalStreams.SilenceTime
             """,
         ["no call between servers"] = """
             AccountCopies.Pause AccountStreams.ViewLife BackupMoment.AbsenceCheckInterval BackupPins.CheckInterval ChannelCensus.LongestRest
