@@ -46,12 +46,8 @@ internal sealed partial class JetStreamApi
     private readonly bool _isStrict;
     private readonly bool _isInCluster;
     private readonly bool _isOfSystem;
-
-    /// <summary>Tells the acks of this site from those of one that began with a copy of its disk; empty for an unnamed cluster, and for a single hub.</summary>
-    private readonly string _site;
-
-    /// <summary>Whether that is the server's id, for lack of a name. Its own clients may then bring acks from before its start.</summary>
-    private readonly bool _isSiteOfOneStart;
+    private readonly ServerIdentity _identity;
+    private readonly CurrentSettings _settings;
     private readonly DirectGets _gets;
     private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
@@ -76,8 +72,7 @@ internal sealed partial class JetStreamApi
             SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
         };
         (_isInCluster, _isOfSystem) = (options.Cluster is not null, system == account && account.Name != AccountNames.Global);
-        _site = options.Cluster is { } own ? own.Name ?? "" : options.Leaves.Remotes.Count > 0 ? identity.Name : "";
-        _isSiteOfOneStart = _site == identity.Id;
+        (_identity, _settings) = (identity, settings);
         var (isAlwaysLong, isInRegion) = (options.JetStream.HasLongAckSubjects is true, catalog.SuperCluster is not null);
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
@@ -85,7 +80,7 @@ internal sealed partial class JetStreamApi
             Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
             IsAlwaysLong = isAlwaysLong,
             IsLongForLeaves = _router.OffersLongAcks && !isAlwaysLong && !isInRegion,
-            Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream, _site) : null,
+            Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream, Site) : null,
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
@@ -134,6 +129,12 @@ internal sealed partial class JetStreamApi
     private bool TakesShortAcks => Receivers.IsLongForLeaves
         ? !_router.HasLongAcks
         : !Receivers.IsAlwaysLong && (_domain is null || SuperCluster is null || (!_router.HasLeaves && !SuperCluster.Calls.MeetsOtherJetStream));
+
+    /// <summary>Tells the acks of this site from those of one that began with a copy of its disk; empty for an unnamed cluster, and for a single hub.</summary>
+    private string Site => _settings.Options.Cluster is { } cluster ? cluster.Name ?? "" : _settings.Options.Leaves.Remotes.Count > 0 ? _identity.Name : "";
+
+    /// <summary>Whether that is the server's id, for lack of a name. Its own clients may then bring acks from before its start.</summary>
+    private bool IsSiteOfOneStart => Site == _identity.Id;
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
@@ -492,7 +493,7 @@ internal sealed partial class JetStreamApi
             };
             var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
                 && ack.Mark.SequenceEqual(last.Mark) ? last : _last = Aim(Find(ack.Stream, ack.Consumer), ack.Mark);
-            if (target.IsOutOfReach || (target.IsOfOtherSite && (!api._isSiteOfOneStart || message.Publisher?.Kind == ConnectionKind.Leaf)))
+            if (target.IsOutOfReach || (target.IsOfOtherSite && (!api.IsSiteOfOneStart || message.Publisher?.Kind == ConnectionKind.Leaf)))
             {
                 Confirm(client, asked, isOwn ? false : null);
                 return;
@@ -557,7 +558,7 @@ internal sealed partial class JetStreamApi
                 // Another site may have the same domain, or none like this one.
                 var own = api.Streams.Account.FindInCatalog(Encoding.UTF8.GetString(named.Stream));
                 var isOutOfReach = own is not null && !mark.Fits(own.Created);
-                return named with { Mark = token.ToArray(), IsOutOfReach = isOutOfReach, IsOfOtherSite = mark.IsFromOtherThan(api._site) };
+                return named with { Mark = token.ToArray(), IsOutOfReach = isOutOfReach, IsOfOtherSite = mark.IsFromOtherThan(api.Site) };
             }
 
             var home = api.Streams.Account.FindHome(Encoding.UTF8.GetString(named.Stream), mark);
