@@ -155,11 +155,12 @@ public sealed class OwnStreamTests(SharedServer server)
         var retained = await FindAsync(nats, "$MQTT_rmsgs");
         var used = retained.Info.State.Bytes;
         await LimitAsync(retained, used + 1000);
-        await first.SubscribeAsync(topic);
+        using var watcher = await ConnectAsync(server.Port, hello with { Id = $"{topic}-watcher" });
+        await watcher.SubscribeAsync(topic);
         await first.SendAsync(first.EncodePublish(topic, earlier, qos: 1, id: 1, flags: 1));
-        Assert.Equal(earlier, await first.TakeAsync());
+        Assert.Equal(earlier, await watcher.TakeAsync());
         await second.SendAsync(second.EncodePublish(topic, later, qos: 1, id: 1, flags: 1));
-        Assert.Equal(later, await first.TakeAsync());
+        Assert.Equal(later, await watcher.TakeAsync());
 
         var (smaller, larger) = later.Length < earlier.Length ? (second, first) : (first, second);
         await LimitAsync(retained, used + Math.Min(later.Length, earlier.Length) + 450);

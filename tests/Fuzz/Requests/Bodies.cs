@@ -39,7 +39,7 @@ internal sealed class Bodies(Values values)
 
     public Shape Get => field ??= Of(
         ("seq", Number), ("last_by_subj", Filter), ("next_by_subj", Filter), ("start_time", Time), ("no_hdr", Flag), ("batch", Number), ("max_bytes", Size),
-        ("multi_last", List(Filter)), ("up_to_seq", Number), ("up_to_time", Time));
+        ("multi_last", List(Filter)), ("next_by_subjects", List(Filter)), ("up_to_seq", Number), ("up_to_time", Time));
 
     public Shape Erase => field ??= Of(("seq", Number), ("no_erase", Flag));
 

@@ -167,7 +167,7 @@ internal sealed partial class Script
     {
         var body = Body(_bodies.Get, _dice.Pick<string[]>(
             ["seq"], ["last_by_subj"], ["seq", "next_by_subj"], ["start_time"], ["seq", "batch", "max_bytes"], ["multi_last", "up_to_seq"],
-            ["multi_last", "up_to_time", "batch"]));
+            ["multi_last", "up_to_time", "batch"], ["seq", "batch", "next_by_subjects"]));
         yield return _dice.Between(0, 5) switch
         {
             < 2 => Ask("STREAM.MSG.GET", body),
