@@ -82,13 +82,8 @@ internal sealed partial class MqttConnection
         }
 
         var subject = FindSubject(packet.Topic, properties.Alias);
-        var isOrdered = packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject);
-        if (isOrdered)
-        {
-            WriteHeaders(_headers ??= new(), qos: 1, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
-            headers = HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, "1"u8));
-        }
-
+        var (isOrdered, isBirth) = (packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject), IsBirth(subject));
+        headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
         if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
         {
             RefuseMisfit(misfit, packet.Qos, packet.Id);
@@ -96,7 +91,7 @@ internal sealed partial class MqttConnection
         }
 
         client.Reader.CountMessage(packet.Payload.Length);
-        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || isOrdered || IsBirth(subject)))
+        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || isOrdered || isBirth))
         {
             _refusalCount = Sender.RefusalCount;
         }
@@ -132,7 +127,7 @@ internal sealed partial class MqttConnection
             Payload = packet.Payload,
         };
         var retainsFirst = packet.IsRetained && !isMapped;
-        if (retainsFirst || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && IsBirth(subject)))
+        if (retainsFirst || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && isBirth))
         {
             Hold(message, packet, place, _session!.IsPersistent ? id : null, retainsFirst, isMapped);
             return ProtocolError.None;
@@ -144,6 +139,13 @@ internal sealed partial class MqttConnection
         }
 
         return client.Reader.Watch(Publish(message, packet.Qos, place, packet.IsRetained, id: []).MostPending);
+    }
+
+    /// <summary>The headers with which a message of QoS 0 goes through the log.</summary>
+    private byte[] WriteOrderedHeaders(in PublishPacket packet)
+    {
+        WriteHeaders(_headers ??= new(), qos: 1, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
+        return HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, "1"u8));
     }
 
     private void OnRelease(ushort packetId)

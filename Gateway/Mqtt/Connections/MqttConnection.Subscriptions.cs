@@ -43,7 +43,8 @@ internal sealed partial class MqttConnection
 
         if (!record.ReadsLog || !IsInLog(message))
         {
-            return !_isVersion5 && subscription.QueueGroup is null && IsPassedByOlder(record, message) ? AppendResult.Refused
+            return !_isVersion5 && subscription.QueueGroup is null && _session!.SubscriptionCount > 1 && IsPassedByOlder(record, message)
+                ? AppendResult.Refused
                 : _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
         }
 
@@ -93,8 +94,8 @@ internal sealed partial class MqttConnection
     /// </summary>
     private bool IsPassedByOlder(SubscriptionRecord record, in PublishedMessage message)
     {
-        var (hasSeveral, hasOlder) = (_session!.SubscriptionCount > 1, false);
-        foreach (var other in hasSeveral ? _session.FindCandidates(message.Subject) : [])
+        var hasOlder = false;
+        foreach (var other in _session!.FindCandidates(message.Subject))
         {
             if (other.Record.Filter == record.Filter)
             {

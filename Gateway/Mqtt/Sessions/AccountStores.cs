@@ -64,8 +64,13 @@ internal sealed partial class AccountStores : IInternalSubscriber
     {
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         (message.Headers.Length + message.Payload.Length).TryFormat(digits, out var totalCount);
-        message.Headers.Length.TryFormat(digits[totalCount..], out var headerCount);
-        return dispatcher.Dispatch(message.WithSizes(message.Headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount]));
+        var headerCount = 0;
+        if (!message.Headers.IsEmpty)
+        {
+            message.Headers.Length.TryFormat(digits[totalCount..], out headerCount);
+        }
+
+        return dispatcher.Dispatch(message.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]));
     }
 
     /// <summary>Dispatches a message, and stores it under the subject that the account's mappings give it. On the read loop of its publisher, if any.</summary>
