@@ -37,13 +37,20 @@ internal sealed partial class AwakeReplica
 
     private void Pull(in RaftMessage message)
     {
+        // The leader offers another snapshot when this one is not fetched in time.
+        var snapshot = message.Snapshot!;
+        if (!_machine.TryReserve(new ReplicaPosition().Restore(SnapshotContent.Of(snapshot).State, snapshot.Index, snapshot.Term, out _)))
+        {
+            return;
+        }
+
         try
         {
             _pull.Offer(message);
         }
         catch (InvalidDataException)
         {
-            _replica.OnDiverged(message.Snapshot!.Index);
+            _replica.OnDiverged(snapshot.Index);
         }
     }
 

@@ -10,14 +10,14 @@ namespace Bayou.Replication;
 /// </summary>
 /// <remarks>
 /// A silo tells another one the room for all streams that the two have in common, and that one subtracts its own count of them. So what the first has yet
-/// to store counts at once, also while it lags or is down.
+/// to store counts at once, also while it lags. A silo that is down holds up no stream: when it is back, it fetches only what it has room for.
 /// </remarks>
-internal sealed class ClusterRoom
+internal sealed class ClusterRoom(PeerLiveness liveness)
 {
     private readonly ConcurrentDictionary<SiloNumber, (long File, long Memory)> _heard = new();
 
-    /// <summary>This silo's room for streams with memory storage, or for the others; null where it has no limit.</summary>
-    public Func<bool, long?> Own { get; set; } = static _ => null;
+    /// <summary>This silo's room for the streams that it shares with another one, with memory storage or without; null where it has no limit.</summary>
+    public Func<SiloNumber, bool, long?> Own { get; set; } = static (_, _) => null;
 
     /// <summary>The bytes that this silo has of the streams of one kind that have a replica on another silo too.</summary>
     public Func<SiloNumber, bool, long> Shared { get; set; } = static (_, _) => 0;
@@ -25,14 +25,14 @@ internal sealed class ClusterRoom
     /// <summary>Adds this silo's room to a heartbeat for another one.</summary>
     public Heartbeat AddTo(SiloNumber receiver, Heartbeat heartbeat)
     {
-        if (Own(false) is { } file)
+        if (Own(receiver, false) is { } file)
         {
-            heartbeat.FileRoom = file + Shared(receiver, false);
+            heartbeat.FileRoom = file;
         }
 
-        if (Own(true) is { } memory)
+        if (Own(receiver, true) is { } memory)
         {
-            heartbeat.MemoryRoom = memory + Shared(receiver, true);
+            heartbeat.MemoryRoom = memory;
         }
 
         return heartbeat;
@@ -47,13 +47,13 @@ internal sealed class ClusterRoom
         }
     }
 
-    /// <summary>Whether the other silos with these replicas have room for more bytes.</summary>
+    /// <summary>Whether the other silos with these replicas have room for more bytes, as far as they are up.</summary>
     public bool Fits(IReadOnlyList<ulong> replicas, bool isInMemory, long bytes)
     {
         for (var i = 0; i < replicas.Count; i++)
         {
             var silo = new ReplicaId(replicas[i]).Silo;
-            if (_heard.TryGetValue(silo, out var room) && Shared(silo, isInMemory) + bytes > (isInMemory ? room.Memory : room.File))
+            if (_heard.TryGetValue(silo, out var room) && Shared(silo, isInMemory) + bytes > (isInMemory ? room.Memory : room.File) && liveness.IsAlive(silo))
             {
                 return false;
             }

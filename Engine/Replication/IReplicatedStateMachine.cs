@@ -36,6 +36,9 @@ internal interface IReplicatedStateMachine
     /// <summary>The whole state, for a checkpoint or a snapshot; the same bytes on every replica that stands at the same entry.</summary>
     byte[] Save();
 
+    /// <summary>Sets room aside for the messages of a state that another replica has saved. False if there is none, so that they are not fetched.</summary>
+    bool TryReserve(ReadOnlyMemory<byte> state) => true;
+
     /// <summary>Replaces the whole state by what <see cref="Save"/> gave on another replica.</summary>
     void Restore(ReadOnlyMemory<byte> state);
 }

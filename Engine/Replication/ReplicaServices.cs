@@ -30,7 +30,7 @@ internal sealed record ReplicaServices(
     public StoppedGroups Stopped { get; } = new(Peers, Liveness);
 
     /// <inheritdoc cref="ClusterRoom"/>
-    public ClusterRoom Room { get; } = new();
+    public ClusterRoom Room { get; } = new(Liveness);
 
     /// <summary>Checkpoints that are wanted before they are due.</summary>
     public CheckpointRequests Checkpoints { get; } = new();

@@ -1,3 +1,4 @@
+using System.Text;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Interfaces.Streams;
@@ -14,6 +15,12 @@ public static class ServerStreams
     /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
     public const string MqttSessionsSubject = "$MQTT.sessions";
 
+    /// <summary>Begins the subject under which a session is stored.</summary>
+    public const string MqttSessionPrefix = "session.";
+
+    /// <summary>Begins the subject of a list of filters of a large session.</summary>
+    public const string MqttFiltersPrefix = "filters.";
+
     public static bool IsOwn(string stream) => ChannelKey.Parse(stream).Name.StartsWith('$');
 
     /// <summary>Whether it has sessions, messages or retained values of MQTT: one of Bayou's three, or one that a takeover has brought.</summary>
@@ -22,4 +29,9 @@ public static class ServerStreams
     /// <summary>Whether it is the stream of MQTT's sessions, and no client can have put a session into it.</summary>
     public static bool HoldsSessions(StreamSettings stream) =>
         ChannelKey.Parse(stream.Name).Name == MqttSessions && stream is { Subjects: [MqttSessionsSubject], Transform: null, Sources: [] };
+
+    /// <summary>Whether the server stores a session, or a part of one, under this subject.</summary>
+    public static bool IsOfSession(ReadOnlySpan<byte> subject) => Begins(subject, MqttSessionPrefix) || Begins(subject, MqttFiltersPrefix);
+
+    private static bool Begins(ReadOnlySpan<byte> subject, string prefix) => subject.Length >= prefix.Length && Ascii.Equals(subject[..prefix.Length], prefix);
 }

@@ -37,6 +37,10 @@ internal sealed partial class ChannelNotices(ILogger logger)
     /// <summary>Logs that a fault has stopped a channel or a stream on this server.</summary>
     public void Stopped(ChannelName channel, Exception exception) => LogStopped(exception, channel.Described);
 
+    /// <summary>Logs that this server's limit keeps it from fetching a stream.</summary>
+    public void NoRoom(ChannelName channel, bool isInMemory, ulong bytes) =>
+        LogNoRoom(channel.Described, bytes, isInMemory ? "max_memory_store" : "max_file_store");
+
     /// <summary>A size in the largest unit of 1024 that it fills, as NATS Streaming writes it.</summary>
     internal static string Friendly(ulong bytes)
     {
@@ -61,6 +65,10 @@ internal sealed partial class ChannelNotices(ILogger logger)
 
     [LoggerMessage(2260, LogLevel.Error, "A fault has stopped {Channel} on this server, until the server starts again. Its messages are kept")]
     private partial void LogStopped(Exception exception, string channel);
+
+    [LoggerMessage(2268, LogLevel.Warning,
+        "No room for {Channel} with {Bytes} bytes within {Limit}: its replica on this server stays behind. Raise the limit, or purge or move streams")]
+    private partial void LogNoRoom(string channel, ulong bytes, string limit);
 
     [LoggerMessage(2207, LogLevel.Information, "Channel \"{Channel}\" has been deleted")]
     private partial void LogDeleted(string channel);

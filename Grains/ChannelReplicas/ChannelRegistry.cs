@@ -358,6 +358,7 @@ internal sealed class ChannelRegistry(
             Room = new(Room)
             {
                 FitsElsewhere = (isInMemory, bytes) => PlacementOf(placement.Group) is not { } now || services.Room.Fits(now.Replicas, isInMemory, bytes),
+                Waits = (isInMemory, bytes) => notices.NoRoom(name, isInMemory, bytes),
             },
             GivenUp = GivenUp,
             Encryption = Encryption,

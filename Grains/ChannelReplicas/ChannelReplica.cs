@@ -360,6 +360,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
 
     byte[] IReplicatedStateMachine.Save() => _machine.Save();
 
+    bool IReplicatedStateMachine.TryReserve(ReadOnlyMemory<byte> state) => Room.TryReserve(ChannelState.Parser.ParseFrom(state.Span).Bytes);
+
     void IReplicatedStateMachine.Restore(ReadOnlyMemory<byte> state)
     {
         _machine = ChannelStateMachine.Restore(state.Span);

@@ -10,14 +10,19 @@ namespace Bayou.Grains.ChannelReplicas;
 public delegate long? StreamByteLimit(bool isInMemory);
 
 /// <summary>
-/// Counts the bytes of all replicas of streams on this server against <c>max_file_store</c> and <c>max_memory_store</c>. Only a leader refuses, for its
-/// followers too, since these have to apply what is in the log. Any thread.
+/// Counts the bytes of all replicas of streams on this server against <c>max_file_store</c> and <c>max_memory_store</c>. A leader refuses publishes for its
+/// followers too, since these have to apply what is in the log. A follower refuses only snapshots. Any thread.
 /// </summary>
 internal sealed class ServerRoom
 {
     /// <summary>Bytes by which new sessions of MQTT may grow their stream while there is no room, so that devices can still connect.</summary>
     private const long SessionReserveBytes = 1 << 20;
 
+    /// <summary>Bytes by which a snapshot may pass the limit. A full cluster is often a little above it, and must still replace a lost server.</summary>
+    private const long SnapshotSlackBytes = 1 << 20;
+
+    /// <summary>Held to change the tallies, and to read two of them at one moment.</summary>
+    private readonly Lock _gate = new();
     private readonly Tally _all = new();
 
     /// <summary>The streams that have a replica on a silo too.</summary>
@@ -31,11 +36,20 @@ internal sealed class ServerRoom
     /// <summary>The part of them that is in streams with a replica on another silo.</summary>
     public long SharedBytes(SiloNumber other, bool isInMemory) => _shared.TryGetValue(other, out var tally) ? tally.Read(isInMemory) : 0;
 
+    /// <summary>The bytes that the streams with a replica on another silo may take together; null without a limit.</summary>
+    public long? BytesFor(SiloNumber other, bool isInMemory)
+    {
+        lock (_gate)
+        {
+            return LeftBytes(isInMemory) + SharedBytes(other, isInMemory);
+        }
+    }
+
     /// <summary>
     /// The bytes that are left for one kind; null without a limit. A limit of 0 only keeps new streams away: placement may put a stream on such a server all
     /// the same.
     /// </summary>
-    public long? LeftBytes(bool isInMemory) => Limit(isInMemory) is > 0 and var limit ? limit - TakenBytes(isInMemory) : null;
+    private long? LeftBytes(bool isInMemory) => Limit(isInMemory) is > 0 and var limit ? limit - TakenBytes(isInMemory) : null;
 
     /// <summary>The part of the room that one replica takes. On the replica's worker.</summary>
     public sealed class Share(ServerRoom room)
@@ -45,6 +59,7 @@ internal sealed class ServerRoom
         private bool _isInMemory;
         private bool _holdsSessions;
         private bool _isReleased;
+        private bool _awaitsRoom;
         private long _bytes;
 
         /// <summary>The stream's bytes when sessions first found no room; null while there is room.</summary>
@@ -53,13 +68,20 @@ internal sealed class ServerRoom
         /// <summary>Whether the stream's other servers have room for more bytes in memory storage, or in file storage.</summary>
         public Func<bool, long, bool> FitsElsewhere { get; init; } = static (_, _) => true;
 
+        /// <summary>Called with the kind of storage and the bytes of the stream when the replica begins to wait for room for a snapshot.</summary>
+        public Action<bool, ulong> Waits { get; init; } = static (_, _) => { };
+
         /// <summary>Takes the settings of the stream. A channel of NATS Streaming has none, and does not count.</summary>
         public void Follow(StreamSettings stream, ulong bytes)
         {
-            Set(0);
-            (_stream, _isInMemory) = (stream, stream.IsInMemory());
-            _holdsSessions = ServerStreams.HoldsSessions(stream);
-            Set(bytes);
+            if (_stream is null || _isInMemory != stream.IsInMemory())
+            {
+                Set(0);
+                (_stream, _isInMemory) = (stream, stream.IsInMemory());
+                Set(bytes);
+            }
+
+            (_stream, _holdsSessions) = (stream, ServerStreams.HoldsSessions(stream));
         }
 
         /// <summary>Takes the other silos that have a replica of the stream.</summary>
@@ -79,6 +101,28 @@ internal sealed class ServerRoom
                 Add(_tallies, (long)bytes - _bytes);
                 _bytes = (long)bytes;
             }
+        }
+
+        /// <summary>Counts the bytes of a snapshot until the next <see cref="Set"/>, so that no other stream takes their room. False without room.</summary>
+        public bool TryReserve(ulong bytes)
+        {
+            bool fits;
+            lock (room._gate)
+            {
+                fits = _stream is null || room.LeftBytes(_isInMemory) is not { } left || (long)bytes - _bytes <= Math.Max(0, left) + SnapshotSlackBytes;
+                if (fits)
+                {
+                    Set(Math.Max(bytes, (ulong)_bytes));
+                }
+            }
+
+            if (!fits && !_awaitsRoom)
+            {
+                Waits(_isInMemory, bytes);
+            }
+
+            _awaitsRoom = !fits;
+            return fits;
         }
 
         /// <summary>Gives the bytes back for good, since the replica leaves this server.</summary>
@@ -108,9 +152,12 @@ internal sealed class ServerRoom
 
         private void Add(Tally[] tallies, long bytes)
         {
-            foreach (var tally in tallies)
+            lock (room._gate)
             {
-                tally.Add(_isInMemory, bytes);
+                foreach (var tally in tallies)
+                {
+                    tally.Add(_isInMemory, bytes);
+                }
             }
         }
 
@@ -121,7 +168,7 @@ internal sealed class ServerRoom
             var areKnown = true;
             foreach (var record in batch)
             {
-                if (!record.Subject.StartsWith("session."u8) && !record.Subject.StartsWith("filters."u8))
+                if (!ServerStreams.IsOfSession(record.Subject))
                 {
                     return false;
                 }
@@ -138,8 +185,8 @@ internal sealed class ServerRoom
         private long _fileBytes;
         private long _memoryBytes;
 
-        public long Read(bool isInMemory) => Interlocked.Read(ref isInMemory ? ref _memoryBytes : ref _fileBytes);
+        public long Read(bool isInMemory) => Volatile.Read(ref isInMemory ? ref _memoryBytes : ref _fileBytes);
 
-        public void Add(bool isInMemory, long bytes) => Interlocked.Add(ref isInMemory ? ref _memoryBytes : ref _fileBytes, bytes);
+        public void Add(bool isInMemory, long bytes) => Volatile.Write(ref isInMemory ? ref _memoryBytes : ref _fileBytes, Read(isInMemory) + bytes);
     }
 }

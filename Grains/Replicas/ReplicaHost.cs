@@ -94,7 +94,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             {
                 IsolatesFaults = environment.IsolatesFaults,
             };
-        (_services.Room.Own, _services.Room.Shared) = (_channels.Room.LeftBytes, _channels.Room.SharedBytes);
+        (_services.Room.Own, _services.Room.Shared) = (_channels.Room.BytesFor, _channels.Room.SharedBytes);
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         Pins = new BackupPins(_services, _workers, _channels);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf);

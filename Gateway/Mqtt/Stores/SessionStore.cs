@@ -24,8 +24,8 @@ internal readonly record struct StoredList(string Subject, string Key, ulong Seq
 /// </summary>
 internal sealed partial class SessionStore(MqttStream stream, MqttStream log, MqttStream retained, TimeProvider time, ILogger logger)
 {
-    private const string Prefix = "session.";
-    private const string ListPrefix = "filters.";
+    private const string Prefix = ServerStreams.MqttSessionPrefix;
+    private const string ListPrefix = ServerStreams.MqttFiltersPrefix;
     private const int PageLength = 1024;
 
     /// <summary>Room for the headers of a record.</summary>

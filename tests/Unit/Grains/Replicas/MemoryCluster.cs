@@ -15,6 +15,7 @@ using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.TestKit;
 using Bayou.Unit.Grains.Consumers;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -35,6 +36,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     /// <summary>The exceptions for which a process would have ended.</summary>
     public ConcurrentQueue<Exception> Failures { get; } = new();
+
+    /// <summary>The warnings and errors that the servers have logged.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = new();
 
     /// <summary>The limits of the servers for the bytes of their streams, by their names.</summary>
     public ConcurrentDictionary<string, long> Limits { get; } = new(StringComparer.Ordinal);
@@ -161,7 +165,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
     }
 
     /// <summary>One life of a server.</summary>
-    internal sealed class Server : IPeerNetwork, IPublishPort, IAsyncDisposable
+    internal sealed class Server : IPeerNetwork, IPublishPort, ILogger<ReplicaHost>, IAsyncDisposable
     {
         private readonly MemoryCluster _cluster;
         private readonly SiloStore _store;
@@ -175,8 +179,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
             _store = SiloStore.Open(disk, new StorageOptions { JournalFileBytes = 1 << 20, JournalFillBytes = 1 << 16 }, cluster.Failures.Enqueue);
             var settings = new ClusterSettings { Name = name, Peers = [.. cluster._disks.Keys.Where(peer => peer != name)] };
             Host = new ReplicaHost(
-                _store, new StreamingOptions(), Options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), NullLogger<ReplicaHost>.Instance,
-                cluster.Failures.Enqueue)
+                _store, new StreamingOptions(), Options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), this, cluster.Failures.Enqueue)
             {
                 ByteLimit = _ => cluster.Limits.TryGetValue(name, out var limit) ? limit : null,
             };
@@ -211,6 +214,14 @@ internal sealed class MemoryCluster : IAsyncDisposable
         public Task<PublishResult> PublishAsync(ChannelName channel, BatchBytes batch) => throw new NotSupportedException();
 
         public Task DeleteAsync(ChannelName channel, ulong sequence, long timestamp) => throw new NotSupportedException();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            _cluster.Warnings.Enqueue(formatter(state, exception));
 
         public async ValueTask DisposeAsync()
         {

@@ -1,6 +1,8 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Replication.Peers;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Replicas;
@@ -24,21 +26,128 @@ public sealed class ServerRoomTests
     }
 
     [Fact]
-    public async Task FollowerThatIsDown_MissesNoMoreThanItHasRoomFor()
+    public async Task FullFollowerThatIsDown_HoldsUpNoPublish()
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         await cluster.CreateAsync("S");
-        await cluster.CreateAsync("T");
-        Assert.True(await IsStoredAsync(cluster, "S", "a", 4000));
-        MemoryCluster.Server[] leaders = [await cluster.LeaderAsync("S"), await cluster.LeaderAsync("T")];
-        var follower = cluster.Servers.Except(leaders).First();
-        await LimitAsync(cluster, follower, 10_000);
-        await cluster.EndAsync(isKilled: true, follower);
+        await cluster.PublishAsync("S");
+        var leader = await cluster.LeaderAsync("S");
+        var follower = cluster.Servers.First(server => server != leader);
+        await LimitAsync(cluster, follower, 1);
+        Assert.False(await IsStoredAsync(cluster, "S", "a", 10));
 
-        Assert.True(await IsStoredAsync(cluster, "T", "a", 4000));
-        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server.Host.Registry.Room.TakenBytes(isInMemory: false) > 8000));
-        Assert.False(await IsStoredAsync(cluster, "S", "a", 4000));
-        Assert.True(await IsStoredAsync(cluster, "S", "a", 1000));
+        var silo = follower.Host.Life.Silo;
+        await cluster.EndAsync(isKilled: true, follower);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(server => !server.Host.Services.Liveness.IsAlive(silo)));
+        Assert.True(await IsStoredAsync(cluster, "S", "a", 10));
+    }
+
+    /// <summary>Each of the two streams fits alone.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ServerThatComesBack_FetchesOnlyWhatFits_AndTheRestOnceThereIsRoom(bool raisesLimit)
+    {
+        const long StreamBytes = 3_000_000;
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync("S");
+        await cluster.CreateAsync("T");
+        var name = cluster.Servers.First().Name;
+        await cluster.EndAsync(isKilled: false, cluster.Servers.Where(server => server.Name == name));
+        var payload = Noise(StreamBytes / 10);
+        for (var i = 0; i < 20; i++)
+        {
+            var stream = i % 2 == 0 ? "S" : "T";
+            await MemoryCluster.InsistAsync(
+                async () => (await MemoryCluster.SendAsync((await cluster.LeaderAsync(stream))[stream], [(byte)'a'], [], payload)).Error is null);
+        }
+
+        cluster.Limits[name] = StreamBytes + 500_000;
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == name);
+        await MemoryCluster.UntilAsync(() => Fetched() == 2 || (Fetched() == 1 && cluster.Warnings.Any(IsAboutRoom)));
+        Assert.Equal(1, Fetched());
+        Assert.InRange(back.Host.Registry.Room.TakenBytes(isInMemory: false), StreamBytes, cluster.Limits[name]);
+
+        if (raisesLimit)
+        {
+            cluster.Limits[name] = 1 << 30;
+        }
+        else
+        {
+            await MemoryCluster.InsistAsync(async () => (await back.Host.UpdateStreamAsync(Shrunk("S"))).Error is null);
+            await MemoryCluster.InsistAsync(async () => (await back.Host.UpdateStreamAsync(Shrunk("T"))).Error is null);
+        }
+
+        await MemoryCluster.UntilAsync(() => Fetched() == 2);
+
+        int Fetched() => ((string[])["S", "T"]).Count(stream => back[stream]?.Committed.LastSequence >= 10);
+
+        StreamSettings Shrunk(string stream) => back[stream].Stream! with { MaxMessages = 1 };
+    }
+
+    [Fact]
+    public async Task NewReplica_IsFetchedOnlyOnceItFits()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2);
+        var (first, stream) = (cluster.Servers.First(), new StreamSettings { Name = "S", Channel = "*S", Subjects = ["S"], Replicas = 1 });
+        await MemoryCluster.InsistAsync(async () => (await first.Host.CreateStreamAsync(stream)).Error is null);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.Any(static server => server["S"] is not null));
+        var (holder, other) = (cluster.Servers.Single(static one => one["S"] is not null), cluster.Servers.Single(static one => one["S"] is null));
+        for (var i = 0; i < 10; i++)
+        {
+            await MemoryCluster.InsistAsync(async () => (await MemoryCluster.SendAsync(holder["S"], [(byte)'a'], [], Noise(300_000))).Error is null);
+        }
+
+        cluster.Limits[other.Name] = 1_000_000;
+        await MemoryCluster.InsistAsync(async () => (await first.Host.UpdateStreamAsync(holder["S"].Stream! with { Replicas = 2 })).Error is null);
+        await MemoryCluster.UntilAsync(() => other["S"]?.Committed.LastSequence > 0 || cluster.Warnings.Any(IsAboutRoom));
+        Assert.Equal(0, other.Host.Registry.Room.TakenBytes(isInMemory: false));
+        await holder["S"].PassBarrierAsync();
+
+        cluster.Limits[other.Name] = 1 << 30;
+        await MemoryCluster.UntilAsync(() => other["S"].Committed.LastSequence >= 10);
+    }
+
+    [Fact]
+    public async Task RoomForSharedStreams_DoesNotDependOnTheirSize_WhileTheyChange()
+    {
+        var (room, other, stream) = (new ServerRoom { Limit = static _ => 1000 }, new SiloNumber(2), new StreamSettings { Name = "S", Channel = "*S" });
+        var share = new ServerRoom.Share(room);
+        share.ShareWith([other]);
+        share.Follow(stream, 600);
+        await WatchAsync(i => share.Set(600 + (i % 2)), () => Assert.Equal(1000, room.BytesFor(other, isInMemory: false)));
+        share.Set(600);
+        await WatchAsync(_ => share.Follow(stream, 600), () => Assert.Equal(600, room.TakenBytes(isInMemory: false)));
+
+        // Only looks count between which the other thread has run.
+        static async Task WatchAsync(Action<ulong> change, Action check)
+        {
+            var (changes, isOver) = (0UL, false);
+            var changing = Task.Run(
+                () =>
+                {
+                    while (!Volatile.Read(ref isOver))
+                    {
+                        change(Interlocked.Increment(ref changes));
+                    }
+                },
+                TestContext.Current.CancellationToken);
+            try
+            {
+                for (var (looks, seen) = (0, 0UL); looks < 100 && !changing.IsCompleted; Thread.Yield())
+                {
+                    check();
+                    var now = Volatile.Read(ref changes);
+                    (looks, seen) = (looks + (now == seen ? 0 : 1), now);
+                }
+            }
+            finally
+            {
+                Volatile.Write(ref isOver, true);
+                await changing;
+            }
+        }
     }
 
     [Fact]
@@ -71,6 +180,18 @@ public sealed class ServerRoomTests
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 600_000, version: 0));
         Assert.False(await IsStoredAsync(cluster, Sessions, "session.b", 600_000, version: 0));
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 600_000, version: 1));
+        Assert.True(await IsStoredAsync(cluster, Sessions, "filters.a.0", 10));
+    }
+
+    private static bool IsAboutRoom(string line) =>
+        line.StartsWith("No room for stream", StringComparison.Ordinal) && line.Contains("within max_file_store", StringComparison.Ordinal);
+
+    /// <summary>Bytes that do not compress, so that the log keeps few of them.</summary>
+    private static byte[] Noise(long length)
+    {
+        var bytes = new byte[length];
+        new Random(1).NextBytes(bytes);
+        return bytes;
     }
 
     /// <summary>The others note a heartbeat's clock before its room, so it takes a second one to be sure.</summary>
