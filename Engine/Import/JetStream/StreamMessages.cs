@@ -63,6 +63,9 @@ public sealed class StreamMessages
     /// </summary>
     public IReadOnlyList<(ulong First, ulong Last)> Vanished => _vanished;
 
+    /// <summary>Whether records may have been written since the index.</summary>
+    private bool HasNewerWrites => _index.End is { } end ? !_isIndexCurrent && _blocks.Exists(block => block.Number >= end.Block) : !_hasBlockIndexes;
+
     /// <summary>Reads every block.</summary>
     /// <param name="now">Messages beyond the stream's age limit at this time, in Unix nanoseconds, are gone.</param>
     /// <param name="take">Takes the messages.</param>
@@ -72,8 +75,7 @@ public sealed class StreamMessages
     {
         _damage.ForEach(report);
         _vanished.Clear();
-        var present = _blocks.Select(static block => block.Number).Where(static number => number > 0).ToHashSet();
-        var hasNewerWrites = _index.End is { } end ? !_isIndexCurrent && present.Any(number => number >= end.Block) : !_hasBlockIndexes;
+        var (present, hasNewerWrites) = (NumbersOfBlocks(), HasNewerWrites);
         var lost = new LostMessages(_config, _index, _folder, hasNewerWrites, now);
         foreach (var (number, known) in _index.Blocks.Where(known => !present.Contains(known.Key)))
         {
@@ -131,7 +133,10 @@ public sealed class StreamMessages
             }
             else
             {
-                report(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {absent.First} to {absent.Last}"));
+                // A purge leaves the same files as a loss, until the next index is written.
+                var doubt = _hasBlockIndexes ? "" : "; if they were purged or deleted in the minutes before a kill of nats-server, it is safe to skip it";
+                report(_folder.DamageIn(
+                    FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {absent.First} to {absent.Last}{doubt}"));
             }
         }
     }
@@ -158,6 +163,18 @@ public sealed class StreamMessages
         }
 
         return times;
+    }
+
+    /// <summary>Ranks the replicas of a stream by the names of their blocks: whether a read would report a loss, and how many blocks may be lost.</summary>
+    internal (bool IsDamaged, long Blocks) EstimateLoss(JsonElement config)
+    {
+        var (present, indexedTo) = (NumbersOfBlocks(), _index.End?.Block ?? 0);
+        var lost = new LostMessages(config, _index, _folder, HasNewerWrites, now: LastTimestamp);
+        var known = _index.Blocks.Count(
+            block => !present.Contains(block.Key) && lost.AreAmong(block.Value, areOldest: !present.Any(other => other < block.Key)));
+        var newer = present.Where(number => number > indexedTo).ToList();
+        var gaps = HasNewerWrites && newer.Count > 0 ? newer.Max() - indexedTo - newer.Count : 0;
+        return (_damage.Count > 0 || (known > 0 && !HasNewerWrites), known + gaps);
     }
 
     /// <summary>Finds out which messages the stream has. Called once, before <see cref="Read"/>.</summary>
@@ -226,6 +243,8 @@ public sealed class StreamMessages
             yield return (files[i], block);
         }
     }
+
+    private HashSet<long> NumbersOfBlocks() => [.. _blocks.Select(static block => block.Number).Where(static number => number > 0)];
 
     /// <summary>The sequence before which the records of a block are deleted. An older block that a current index lacks has no messages.</summary>
     private ulong FirstOf(BlockFile file) => Math.Max(

@@ -215,13 +215,17 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
                select new Copy<StreamFolder>(server, folder, folder.Description.Created, OpenLog(server, assignment)),
         ];
         var copies = Current(seen, assignment);
-        var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default)).LastOrDefault();
+
+        // Lost blocks decide only among the furthest copies. One that lags may have more blocks because it has missed a purge.
+        var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default))
+            .ThenByDescending(copy => copy.Files.Messages.EstimateLoss(config)).LastOrDefault();
         ReportDoubts(stream, seen, best);
         var (folders, acknowledged) = (copies.ConvertAll(static copy => (copy.Server, Consumers: copy.Files.Folder.Open("obs"))), new List<ulong>());
         var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
-            var log = copies.Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
+            // Of logs that end alike, another server's may have dropped entries that these files lack.
+            var log = copies.Prepend(best).Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
             var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report, note);
             var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));

@@ -35,6 +35,40 @@ public sealed class NatsClusterTests
         Assert.Empty(_damage);
     }
 
+    /// <summary>The index knows so many of the four blocks.</summary>
+    [Theory]
+    [InlineData(4, 2)]
+    [InlineData(4, 4)]
+    [InlineData(2, 2)]
+    [InlineData(2, 3)]
+    public void OfReplicasThatAreEquallyFar_OneWithAllItsBlocksIsRead(int indexed, int lost)
+    {
+        var (whole, lacking) = (InBlocks("whole", indexed), InBlocks("lacking", indexed));
+        lacking.Files.Remove($"{NatsFiles.Stream}/msgs/{lost}.blk");
+        Assert.All([Read(whole, lacking), Read(lacking, whole)], streams => Assert.Equal([1, 2, 3, 4], SequencesOf(streams.Single(), _damage.Add)));
+        Assert.Empty(_damage);
+    }
+
+    [Fact]
+    public void ReplicaThatLags_IsNotPreferredForItsBlocks()
+    {
+        var ahead = InBlocks("ahead", indexed: 2);
+        ahead.Files.Remove($"{NatsFiles.Stream}/msgs/2.blk");
+        Log(ahead, "SG", term: 2, Message(4));
+        Assert.Equal("ahead", Read(ahead, InBlocks("behind", indexed: 2)).Single().Server);
+    }
+
+    /// <summary>One server has applied a deletion and dropped it from its log. The other one has it only there.</summary>
+    [Fact]
+    public void OfLogsThatEndAlike_ThatBesideTheChosenFilesIsRead()
+    {
+        var (applied, lagging) = (InBlocks("applied", indexed: 4), InBlocks("lagging", indexed: 4));
+        applied.Files.Remove($"{NatsFiles.Stream}/msgs/2.blk");
+        Log(lagging, "SG", term: 1, Message(4), Entry(Operation.DeleteMessage, """{"seq":2}"""));
+        Log(applied, "SG", term: 1, Message(3), Message(4));
+        Assert.Equal([1, 3, 4], SequencesOf(Read(applied, lagging).Single(), _damage.Add));
+    }
+
     [Fact]
     public void LogOfALaterTerm_BeatsALongerOne()
     {
@@ -322,6 +356,13 @@ public sealed class NatsClusterTests
         var server = Server(name, stored).WithStream(created: created);
         Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned.Replace("\"a\",\"b\"", "\"a\"") + """ "stream":{"name":"S"} }"""));
         return server;
+    }
+
+    private static NatsFiles InBlocks(string name, int indexed)
+    {
+        var server = Server(name, stored: [1], Message(4)).With("msgs/2.blk", BlockOf(2, 2)).With("msgs/3.blk", BlockOf(3, 3));
+        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned + """ "stream":{"name":"S"} }"""));
+        return server.With("msgs/4.blk", BlockOf(4, 4)).WithIndex(4, [.. Enumerable.Range(1, indexed).Select(static block => ((ulong)block, (ulong)block))]);
     }
 
     private static NatsFiles Full(string name, params string[] limitsInTurn)

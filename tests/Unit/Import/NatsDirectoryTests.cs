@@ -10,6 +10,7 @@ namespace Bayou.Unit.Import;
 public sealed class NatsDirectoryTests
 {
     private const ulong Tombstone = 1UL << 62;
+    private const string Doubt = "; if they were purged or deleted in the minutes before a kill of nats-server, it is safe to skip it";
 
     [Fact]
     public void WithoutIndex_TombstonesAndLimitsDecide()
@@ -84,8 +85,8 @@ public sealed class NatsDirectoryTests
     });
 
     [Theory]
-    [InlineData(1, -1, "it is missing, with messages 1 to 3")]
-    [InlineData(2, -1, "it is missing, with messages 4 to 6")]
+    [InlineData(1, -1, "it is missing, with messages 1 to 3" + Doubt)]
+    [InlineData(2, -1, "it is missing, with messages 4 to 6" + Doubt)]
     [InlineData(1, 34, "it ends before message 3")]
     [InlineData(1, 40, "the last 6 bytes cannot be read")]
     [InlineData(2, 40, "it ends at message 4, and the index knows of messages up to 6")]
@@ -122,7 +123,7 @@ public sealed class NatsDirectoryTests
     public void MissingBlockOfOneMessage_IsDamage_UnlessAnAckCanHaveEmptiedIt(string retention, bool isDamage)
     {
         var files = new NatsFiles().WithStream($",\"retention\":\"{retention}\"").With("msgs/1.blk", BlockOf(1, 1)).With("msgs/2.blk", BlockOf(2, 2));
-        Assert.Equal(isDamage ? ["it is missing, with messages 1 to 1"] : [], DamageWithout(1, files.WithIndex(4, (1, 1), (2, 2))));
+        Assert.Equal(isDamage ? ["it is missing, with messages 1 to 1" + Doubt] : [], DamageWithout(1, files.WithIndex(4, (1, 1), (2, 2))));
     }
 
     /// <summary>An older block may stay for its tombstones alone.</summary>
