@@ -61,7 +61,7 @@ internal static class ServerProcess
             {
                 store = null;
             }
-            else if (!await TakeoverPhase.RunAsync(options, loaded.Configuration, files, place)
+            else if (!await TakeoverPhase.RunAsync(options, loaded, files, place)
                 || (store = await OpenStoreAsync(place, options, loaded, source)) is null)
             {
                 return 0;

@@ -27,9 +27,9 @@ namespace Bayou.Silo;
 internal static class TakeoverPhase
 {
     /// <summary>Runs the takeover, if one is needed. False if the process was told to stop meanwhile.</summary>
-    public static async Task<bool> RunAsync(ServerOptions options, IConfiguration configuration, FileBudget files, StoreLocation place)
+    public static async Task<bool> RunAsync(ServerOptions options, LoadResult loaded, FileBudget files, StoreLocation place)
     {
-        if (TakeoverChoice.FindDue(options, place.Notes.Add) is not { } found)
+        if (TakeoverChoice.FindDue(options, loaded.NamesDirectory, place.Notes.Add) is not { } found)
         {
             return true;
         }
@@ -38,7 +38,7 @@ internal static class TakeoverPhase
         RunningNatsServer.RequireNone(found);
         RunningNatsServer.RequireFreePorts(options);
         var cluster = ClusterTakeover.Of(options, found);
-        await using var host = Build(options, configuration, files, cluster?.Description);
+        await using var host = Build(options, loaded.Configuration, files, cluster?.Description);
         await host.StartAsync();
         var stopping = host.Lifetime.ApplicationStopping;
         var log = TakeoverLog.To(host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));

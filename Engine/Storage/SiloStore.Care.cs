@@ -25,6 +25,14 @@ public sealed partial class SiloStore
     /// <inheritdoc />
     public bool IsShortOfSpace => _space.IsShort || _writer.IsOverBound;
 
+    /// <summary>Ends the exception of <see cref="StorageOptions.HasHadPeers"/> for a store that is open. True if it held until now.</summary>
+    public bool NotePeers()
+    {
+        var wasAlone = _segments.Policy != _policy;
+        _segments.Policy = _policy;
+        return wasAlone;
+    }
+
     /// <summary>Sums up the lengths of the store's files. Any thread; blocks on the disk.</summary>
     public (long Messages, long Journal, long Ballast, long Other) MeasureFiles()
     {

@@ -19,6 +19,9 @@ public sealed partial class SiloStore : ISiloStore
     private readonly GuardedDisk _disk;
     private readonly StorageOptions _options;
     private readonly Action<string> _log;
+
+    /// <summary>The policy that holds once the store has had peers.</summary>
+    private readonly DamagePolicy _policy;
     private readonly DiskSpace _space;
     private readonly JournalFiles _files;
     private readonly JournalWriter _writer;
@@ -58,7 +61,7 @@ public sealed partial class SiloStore : ISiloStore
     {
         _disk = disk;
         _options = options = options.For(disk.CapacityBytes);
-        _log = log;
+        (_log, _policy) = (log, policy);
         _files = new JournalFiles(disk, options);
         var identity = IdentityFile.Read(disk, log) is { IsFormatted: true } found ? found : Format();
         if (identity.Level > options.Level)

@@ -459,6 +459,12 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             _services.Liveness.Raise(silo, machine.Silos.All[silo].Start);
         }
 
+        // The next start must find the peers even if the journal is damaged.
+        if (machine.Silos.All.Count > 1 && _store.Files?.NotePeers() == true)
+        {
+            _services.Checkpoints.Want();
+        }
+
         _services.Level.InForce = machine.Level;
         var own = machine.Silos.Find(_store.Identity.Silo);
         if (own != SiloNumber.None)

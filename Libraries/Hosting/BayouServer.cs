@@ -8,6 +8,7 @@ using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
+using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -70,7 +71,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
         _loaded = StoreChoice.Settle(_loaded);
         _options = _loaded.Options ?? _options;
         _place = StoreLocation.Of(_options, files, DriverIn(_features), _loaded.MayDeferStore);
-        if (TakeoverChoice.FindDue(_options, _place.Notes.Add) is { } found)
+        if (TakeoverChoice.FindDue(_options, _loaded.NamesDirectory, _place.Notes.Add) is { } found)
         {
             RunningNatsServer.RequireFreePorts(_options);
             var takeover = new StoreTakeover(_options, TakeoverLog.To(_logging.CreateLogger(ServerHost.LogCategory)));
@@ -79,7 +80,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
             _place.NoteTakeover(missing);
         }
 
-        var store = await _place.OpenAsync(Stop);
+        var store = await OpenStoreAsync();
         var options = _options with { Gateway = files.Apply(_options.Gateway, out var tooFew) };
         var source = new ConfigSource(options, files, () => _loaded);
         try
@@ -128,6 +129,20 @@ public class BayouServer : IHostedService, IAsyncDisposable
     /// <summary>The first database driver among the features; null if none has one.</summary>
     internal static IDatabaseDriver? DriverIn(IEnumerable<ServerFeature> features) =>
         features.Select(static feature => feature.Databases).FirstOrDefault(static driver => driver is not null);
+
+    private async Task<ISiloStore> OpenStoreAsync()
+    {
+        try
+        {
+            return await _place!.OpenAsync(Stop);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // Another server may have opened the store in this one's place.
+            RemoveUnusedStore(mayBeKnown: exception is StoreInUseException);
+            throw;
+        }
+    }
 
     private void RemoveUnusedStore(bool mayBeKnown)
     {

@@ -85,7 +85,7 @@ internal static class StoreChoice
         next = next.Options?.Streaming.Directory == configured.Streaming.Directory ? InDirectory(next, chosen.Streaming.Directory) : next;
         if (!chosen.Gateway.JetStream.IsEnabled && next.Options is { } options)
         {
-            TakeoverChoice.FindDue(options, static _ => { });
+            TakeoverChoice.FindDue(options, next.NamesDirectory, static _ => { });
         }
 
         return next;
@@ -107,7 +107,7 @@ internal static class StoreChoice
                 throw new IOException(obstacle);
             }
 
-            TakeoverChoice.FindDue(options, warnings.Add);
+            TakeoverChoice.FindDue(options, loaded.NamesDirectory, warnings.Add);
         }
         catch (UnauthorizedAccessException exception)
         {

@@ -11,6 +11,9 @@ internal sealed record SegmentServices(IDisk Disk, StorageOptions Options, Damag
 {
     private const int SpareSegments = 4;
 
+    /// <summary>Changes when a server that was alone gets peers.</summary>
+    public DamagePolicy Policy { get; set; } = Policy;
+
     /// <summary>Whether the disk has room for work that can wait: compactions and indexes.</summary>
     public bool HasSpareRoom => Disk.FreeBytes >= SpareSegments * Options.SegmentBytes;
 

@@ -130,6 +130,7 @@ internal static class ServerConfiguration
             Warnings = Warnings(report),
             Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment),
             FormerDirectory = hasFiles && formerDirectory is not null && environment.HasDirectory(formerDirectory) ? formerDirectory : null,
+            NamesDirectory = NamesDirectory(report),
 
             // A server with an uplink serves nothing but streaming clients, and a key is stored at the start.
             MayDeferStore = AsksForNoStore(options, report) && options is { Gateway.Uplink.IsUsed: false, Streaming.EncryptionKey: "" },
@@ -285,10 +286,12 @@ internal static class ServerConfiguration
             return (directory, null);
         }
 
-        // In a file without a streaming block the streaming keys stand at the top.
-        var isSet = report.LocationOf("streaming.dir") != Language.SourceLocation.None || report.LocationOf("dir") != Language.SourceLocation.None;
-        return isSet ? (usual, storeDirectory) : (storeDirectory, usual);
+        return NamesDirectory(report) ? (usual, storeDirectory) : (storeDirectory, usual);
     }
+
+    /// <summary>In a file without a streaming block the streaming keys stand at the top.</summary>
+    private static bool NamesDirectory(ConfigReport report) =>
+        report.LocationOf("streaming.dir") != Language.SourceLocation.None || report.LocationOf("dir") != Language.SourceLocation.None;
 
     /// <summary>Finds what nats-server refuses in a test of its configuration. Released servers start with it, so a start only warns.</summary>
     private static void CheckOddities(ServerOptions options, ConfigFiles files, Action<Language.SourceLocation, string> complain, ConfigReport report)
@@ -411,6 +414,9 @@ internal sealed record LoadResult
 
     /// <summary>Another directory that exists, and in which a released server with this configuration may have kept its store; null for none.</summary>
     public string? FormerDirectory { get; init; }
+
+    /// <summary>Whether <c>-dir</c> or its key is given, if only with the default.</summary>
+    public bool NamesDirectory { get; init; }
 
     /// <summary>Whether a new data directory is made only for the first session or channel.</summary>
     public bool MayDeferStore { get; init; }

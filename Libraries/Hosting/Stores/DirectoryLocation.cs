@@ -54,13 +54,15 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         var directory = options.Streaming.Directory;
         using (var disk = new RealDisk(directory))
         {
-            if (StoreSurvey.Of(disk) is not { } survey)
+            // The store of a takeover may have yet to move up.
+            var survey = StoreSurvey.Of(disk);
+            if (survey is null && _before is null)
             {
                 return;
             }
 
             // Other servers may count on a store that has become part of a cluster.
-            var isEmpty = !survey.HasChannels && (options.Peers is null || survey.Identity.Cluster == Guid.Empty);
+            var isEmpty = survey is null || (!survey.HasChannels && (options.Peers is null || survey.Identity.Cluster == Guid.Empty));
             if (!isEmpty && (!_hasTakenOver || mayBeKnown))
             {
                 return;
@@ -69,7 +71,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
             // The note goes first. After a crash it would vouch for a store that has lost the streams.
             RemoveIfNew(TakeoverNote.Name);
             disk.SyncDirectory(string.Empty);
-            survey.GiveUp(disk);
+            survey?.GiveUp(disk);
             foreach (var name in StoreSurvey.EntriesOfEmptyStore.Append(ChoiceNote.Name).Append(CreationNote.Name))
             {
                 RemoveIfNew(name);

@@ -14,7 +14,7 @@ internal static class TakeoverChoice
     /// <summary>The files of nats-server that a start has to take over; null if there are none.</summary>
     /// <exception cref="IOException">There are streams that the start can neither take over nor pass over.</exception>
     /// <exception cref="UnauthorizedAccessException">There may be such streams.</exception>
-    public static LocalFiles? FindDue(ServerOptions options, Action<string> warn)
+    public static LocalFiles? FindDue(ServerOptions options, bool namesDirectory, Action<string> warn)
     {
         if (options is not { Role: ServerRole.Server, Gateway.JetStream.IsEnabled: true })
         {
@@ -27,7 +27,7 @@ internal static class TakeoverChoice
         {
             if (isInFiles && !TakeoverNote.Exists(directory))
             {
-                LookAtDefaultDirectory(refuses: isNew && directory == new StreamingOptions().Directory, warn);
+                LookAtDefaultDirectory(refuses: isNew && !namesDirectory && directory == new StreamingOptions().Directory, warn);
             }
 
             return null;

@@ -96,13 +96,16 @@ public sealed class WrongDataTests
             site.Configuration,
             $"listen: '127.0.0.1:{site.Port}', http: '127.0.0.1:{site.MonitoringPort}', jetstream: true",
             TestContext.Current.CancellationToken);
-        var account = LeaveStreams(usual);
+        LeaveStreams(usual);
         Assert.Contains($"set store_dir: \"{usual}\"", await RefusalOfAsync(launch), StringComparison.Ordinal);
         Assert.False(Directory.Exists(FormerOf(site)));
 
-        Directory.Delete(account, recursive: true);
-        await (await ServerProcess.StartAsync(launch)).DisposeAsync();
-        LeaveStreams(usual);
+        await using (var named = ServerProcess.Begin(launch with { Flags = ["-t", "-dir", "bayou-data"] }))
+        {
+            Assert.Equal(0, await named.ExitAsync());
+        }
+
+        await (await ServerProcess.StartAsync(launch with { Flags = ["-dir", "bayou-data"] })).DisposeAsync();
         await using var server = await ServerProcess.StartAsync(launch);
         Assert.Contains($"{usual}/jetstream are not read", server.Log, StringComparison.Ordinal);
     }
@@ -119,6 +122,28 @@ public sealed class WrongDataTests
         Array.ForEach(Directory.GetDirectories(Path.Combine(site.Store, "seg")), static folder => Directory.Delete(folder, recursive: true));
         site.Configure(more: fleet.Member(0, "here", ..));
         Assert.Contains("the segment is missing", await RefusalOfAsync(site.Launch), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Server_that_has_just_got_a_peer_starts_on_a_damaged_journal()
+    {
+        await using var fleet = new Fleet(2);
+        var site = fleet.Sites[0];
+        var alone = await fleet.KeepAsync(site.StartBayouAsync());
+        await CreateStreamAsync(site, replicas: 1);
+        await alone.StopAsync();
+
+        var checkpoints = Directory.GetFiles(site.Store, "CHECKPOINT.?").ToDictionary(static file => file, File.GetLastWriteTimeUtc);
+        site.Configure(more: fleet.Member(0, "here", ..));
+        fleet.Sites[1].Configure(more: fleet.Member(1, "here", ..));
+        var servers = await Task.WhenAll(fleet.Sites.Select(one => fleet.KeepAsync(one.StartBayouAsync())));
+        await Client.UntilAsync(() => Task.FromResult(checkpoints.All(static file => File.GetLastWriteTimeUtc(file.Key) > file.Value)));
+        await servers[0].KillAsync();
+
+        Array.ForEach(Directory.GetFiles(Path.Combine(site.Store, "wal")), File.Delete);
+        await using var again = ServerProcess.Begin(site.Launch);
+        await Task.WhenAny(again.ExitAsync(), again.WaitForLogAsync("Listening for client connections"));
+        Assert.Contains("Listening for client connections", again.Log, StringComparison.Ordinal);
     }
 
     /// <summary>After a stop the silos are in the checkpoint, and after a kill in the journal.</summary>

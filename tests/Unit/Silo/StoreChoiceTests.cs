@@ -174,6 +174,20 @@ public sealed class StoreChoiceTests : IDisposable
         Assert.False(Directory.Exists(Named));
     }
 
+    /// <summary>A server that has lent its files to a takeover has a note of that, and no store yet.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task StoreThatCannotBeOpened_LeavesTheDirectoryAsItWas(bool isOfLender)
+    {
+        string[] names = isOfLender ? ["CHECKPOINT.a", "TAKEOVER"] : ["CHECKPOINT.a"];
+        Array.ForEach(names, name => File.WriteAllText(Path.Combine(Directory.CreateDirectory(Named).FullName, name), "from before"));
+        var loaded = LoadArguments("-dir", Named);
+        await using var server = new BayouServer(loaded.Options!, loaded, NullLoggerFactory.Instance, []);
+        await Assert.ThrowsAsync<StorageCorruptException>(() => server.StartAsync(TestContext.Current.CancellationToken));
+        Assert.Equal(names, Directory.GetFileSystemEntries(Named).Select(Path.GetFileName).Order());
+    }
+
     [Fact]
     public void Reload_StaysInTheChosenDirectory()
     {

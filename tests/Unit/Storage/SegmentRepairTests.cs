@@ -123,6 +123,22 @@ public sealed class SegmentRepairTests : IDisposable
     }
 
     [Fact]
+    public void StoreThatWasAlone_SealsADamagedSegment_OnlyOnceItHasPeers()
+    {
+        Damage(_disk, PathOf(4), bytes => bytes[HeaderBytes + 50] ^= 1);
+        var options = Small with { HasHadPeers = static _ => false };
+        using (var alone = Open(Copy(_disk), options, DamagePolicy.Report))
+        {
+            Assert.Throws<StorageCorruptException>(() => Append(alone.OpenLog(Orders), Messages + 1, Messages + 20));
+        }
+
+        using var member = Open(Copy(_disk), options, DamagePolicy.Report);
+        member.NotePeers();
+        Append(member.OpenLog(Orders), Messages + 1, Messages + 20);
+        Assert.Single(member.OpenLog(Orders).Faults);
+    }
+
+    [Fact]
     public void Appends_GoOnDuringTheRepairOfTheActiveSegment()
     {
         Damage(_disk, PathOf(4), bytes => bytes[HeaderBytes + 50] ^= 1);
