@@ -96,7 +96,9 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
             if (member.Id == id)
             {
                 // MatchIndex must be above 0: a new member counts as active before it has answered, and on a short log it would look caught up.
-                return member is { IsRecentlyActive: true, MatchIndex: > 0 } && member.MatchIndex + CaughtUpEntries >= node.CommitIndex;
+                // One that needs a snapshot may have no room for it, however few entries it lacks.
+                return member is { IsRecentlyActive: true, MatchIndex: > 0 } && member.MatchIndex + CaughtUpEntries >= node.CommitIndex
+                    && (member.State == ProgressState.Replicate || member.MatchIndex + 1 >= node.FirstIndex);
             }
         }
 

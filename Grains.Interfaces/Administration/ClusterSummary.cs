@@ -107,7 +107,7 @@ public enum ReplicaState
     /// <summary>The replica differs from its leader, and is to be copied again from scratch; its old data go into quarantine.</summary>
     Diverged,
 
-    /// <summary>The replica's silo is alive, but has not opened it.</summary>
+    /// <summary>The replica's silo is alive, but has not opened it, or has no room for its messages.</summary>
     Missing,
 
     /// <summary>The replica's silo is dead.</summary>

@@ -46,6 +46,10 @@ public sealed record ReplicaStats
     /// <summary>Whether a fault has stopped the replica. Its role is then that of a diverged one, which earlier versions know.</summary>
     [Id(11)]
     public bool IsStopped { get; init; }
+
+    /// <summary>Whether the replica stays behind, since the limit of its server leaves no room for the stream.</summary>
+    [Id(12)]
+    public bool AwaitsRoom { get; init; }
 }
 
 /// <summary>The log position of a group's member, as far as the leader knows.</summary>

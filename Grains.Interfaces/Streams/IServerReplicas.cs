@@ -57,6 +57,9 @@ public enum ReplicaTrouble
 
     /// <summary>The replica is still being copied, or has no vote yet.</summary>
     Behind,
+
+    /// <summary>The replica stays behind, since the limit of its server leaves no room for the stream.</summary>
+    NoRoom,
 }
 
 /// <summary>A Raft group as one of its replicas sees it. Only the leader knows the lags.</summary>

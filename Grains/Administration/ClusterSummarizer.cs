@@ -138,5 +138,6 @@ internal sealed class ClusterSummarizer
         : stats.Role == ReplicaRole.Diverged ? ReplicaState.Diverged
         : stats.IsDamaged ? ReplicaState.Damaged
         : isLearning ? ReplicaState.Learning
+        : stats.AwaitsRoom ? ReplicaState.Missing
         : ReplicaState.Ok;
 }

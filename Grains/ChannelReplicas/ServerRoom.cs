@@ -59,7 +59,7 @@ internal sealed class ServerRoom
         private bool _isInMemory;
         private bool _holdsSessions;
         private bool _isReleased;
-        private bool _awaitsRoom;
+        private volatile bool _awaitsRoom;
         private long _bytes;
 
         /// <summary>The stream's bytes when sessions first found no room; null while there is room.</summary>
@@ -70,6 +70,9 @@ internal sealed class ServerRoom
 
         /// <summary>Called with the kind of storage and the bytes of the stream when the replica begins to wait for room for a snapshot.</summary>
         public Action<bool, ulong> Waits { get; init; } = static (_, _) => { };
+
+        /// <summary>Whether the last snapshot did not fit, and the replica has applied nothing since. Any thread.</summary>
+        public bool AwaitsRoom => _awaitsRoom;
 
         /// <summary>Takes the settings of the stream. A channel of NATS Streaming has none, and does not count.</summary>
         public void Follow(StreamSettings stream, ulong bytes)
@@ -101,6 +104,13 @@ internal sealed class ServerRoom
                 Add(_tallies, (long)bytes - _bytes);
                 _bytes = (long)bytes;
             }
+        }
+
+        /// <summary>The same when the replica has applied entries. It may go on without a snapshot, as when its other servers are lost.</summary>
+        public void OnApplied(ulong bytes)
+        {
+            Set(bytes);
+            _awaitsRoom = false;
         }
 
         /// <summary>Counts the bytes of a snapshot until the next <see cref="Set"/>, so that no other stream takes their room. False without room.</summary>

@@ -22,7 +22,7 @@ public sealed class ReplicaReader(ReplicaHost host)
         return [.. perWorker.SelectMany(replicas => replicas).OrderBy(replica => replica.Group)];
     }
 
-    private static ReplicaStats Describe(Replica replica) => new()
+    private ReplicaStats Describe(Replica replica) => new()
     {
         Group = replica.Group.Value,
         Replica = replica.Id.Value,
@@ -32,6 +32,7 @@ public sealed class ReplicaReader(ReplicaHost host)
         AppliedIndex = replica.AppliedIndex,
         IsDamaged = replica.IsDamaged,
         IsStopped = replica.IsStopped,
+        AwaitsRoom = host.FindChannel(replica.Group) is { Room.AwaitsRoom: true },
         IsAsleep = replica.Asleep is not null,
         Voters = replica.Membership.Voters,
         VotersOutgoing = replica.Membership.VotersOutgoing,

@@ -44,7 +44,8 @@ internal sealed class ServerReplicas : IServerReplicas
 
     public bool HasCurrentMetadata => _host.IsFormed && _host.Metadata.IsCurrent;
 
-    public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp || (HasCurrentMetadata && FindTroubles().All(static one => one.Trouble != ReplicaTrouble.Behind));
+    public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp
+        || (HasCurrentMetadata && FindTroubles().All(static one => one.Trouble is not (ReplicaTrouble.Behind or ReplicaTrouble.NoRoom)));
 
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
         [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
@@ -126,13 +127,15 @@ internal sealed class ServerReplicas : IServerReplicas
     private ReplicaTrouble? TroubleOf(ChannelName name, ChannelPlacement placement)
     {
         var isKept = placement.IsKeptOn(_host.Services.Peers.Current.Own);
-        return _host.FindChannel(placement.Group)?.Replica switch
+        var channel = _host.FindChannel(placement.Group);
+        return channel?.Replica switch
         {
             null => isKept ? ReplicaTrouble.Behind : null,
             { IsStopped: true } or { IsGroupStopped: true } => ReplicaTrouble.Stopped,
             { IsRetired: true } => isKept ? ReplicaTrouble.Damaged : null,
             { ReachesMajority: false } when _host.Registry.IsAbsent(name) => ReplicaTrouble.NoQuorum,
             { IsDamaged: true } => ReplicaTrouble.Damaged,
+            _ when isKept && channel.Room.AwaitsRoom => ReplicaTrouble.NoRoom,
             { IsCurrent: false } when isKept => ReplicaTrouble.Behind,
             _ => null,
         };

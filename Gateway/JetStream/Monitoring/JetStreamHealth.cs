@@ -71,6 +71,7 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
                 ReplicaTrouble.Stopped => "a fault has stopped it",
                 ReplicaTrouble.NoQuorum => "most of its servers are down",
                 ReplicaTrouble.Behind => "its replica here is still being copied",
+                ReplicaTrouble.NoRoom => "the limit of this server leaves no room for its replica",
                 _ => "its replica here is damaged",
             },
         stream.Account,

@@ -88,6 +88,15 @@ public sealed class ClusterSummarizerTests
     }
 
     [Fact]
+    public void ReplicaWithoutRoom_LeavesItsGroupUnderReplicated()
+    {
+        var cluster = new TestCluster(3).With("orders");
+        cluster.Replica("orders", 3) = cluster.Replica("orders", 3) with { AwaitsRoom = true };
+        var orders = Describe(cluster).Groups[1];
+        Assert.Equal((true, ReplicaState.Missing), (orders.UnderReplicated, orders.Replicas[2].State));
+    }
+
+    [Fact]
     public void OfTwoThatSayThatTheyLead_TheHigherTermIsRight()
     {
         var cluster = new TestCluster(3).With("orders");

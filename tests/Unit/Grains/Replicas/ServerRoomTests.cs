@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Monitoring;
 using Bayou.Replication.Peers;
 using Xunit;
 
@@ -84,6 +85,41 @@ public sealed class ServerRoomTests
         int Fetched() => ((string[])["S", "T"]).Count(stream => back[stream]?.Committed.LastSequence >= 10);
 
         StreamSettings Shrunk(string stream) => back[stream].Stream! with { MaxMessages = 1 };
+    }
+
+    [Fact]
+    public async Task ReplicaThatWaitsForRoom_IsNeitherHealthyNorReady()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var back = await LeaveBehindAsync(cluster);
+        var replicas = new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions());
+        await MemoryCluster.UntilAsync(() => replicas.HasCurrentMetadata && back["S"].Room.AwaitsRoom && back["S"].Replica.ReachesMajority);
+        Assert.Equal([ReplicaTrouble.NoRoom], replicas.FindTroubles().Select(static one => one.Trouble));
+        Assert.False(replicas.HasCaughtUp);
+        Assert.Single(await new ReplicaReader(back.Host).ReadAsync(), static replica => replica.AwaitsRoom);
+
+        cluster.Limits[back.Name] = 1 << 30;
+        await MemoryCluster.UntilAsync(() => back["S"].Committed.LastSequence >= 10 && replicas.HasCaughtUp);
+    }
+
+    /// <summary>Few entries hold many bytes here, so the replica is close to the leader by their number.</summary>
+    [Fact]
+    public async Task StreamThatShrinks_KeepsItsMajority_WhileAReplicaWaitsForRoom()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var back = await LeaveBehindAsync(cluster);
+        await MemoryCluster.InsistAsync(async () => (await back.Host.UpdateStreamAsync(back["S"].Stream! with { Replicas = 2 })).Error is null);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(server => server["S"].Stream!.Replicas == 2));
+
+        // A leader plans a change of members in each tick.
+        for (var i = 0; i < 10; i++)
+        {
+            await LimitAsync(cluster, back, cluster.Limits[back.Name]);
+        }
+
+        Assert.All(cluster.Servers, static server => Assert.Equal(3, server["S"].Replica.Membership.Voters.Count));
+        await MemoryCluster.InsistAsync(async () => (await back.Host.UpdateStreamAsync(back["S"].Stream! with { MaxMessages = 1 })).Error is null);
+        await MemoryCluster.UntilAsync(() => back["S"].Replica.IsCurrent && back["S"].Replica.Membership.Voters.Count == 2);
     }
 
     [Fact]
@@ -185,6 +221,27 @@ public sealed class ServerRoomTests
 
     private static bool IsAboutRoom(string line) =>
         line.StartsWith("No room for stream", StringComparison.Ordinal) && line.Contains("within max_file_store", StringComparison.Ordinal);
+
+    /// <summary>Fills stream S while a server is down, which comes back without room for it. A stream that shrinks prefers that server.</summary>
+    private static async Task<MemoryCluster.Server> LeaveBehindAsync(MemoryCluster cluster)
+    {
+        await cluster.CreateAsync("S");
+        await cluster.PublishAsync("S");
+        await cluster.SleepsAsync("S");
+        var away = cluster.Servers.MinBy(static server => server.Host.Life.Silo)!;
+        await away.Host.HandOverAsync();
+        await cluster.EndAsync(isKilled: false, away);
+        for (var i = 0; i < 10; i++)
+        {
+            await MemoryCluster.InsistAsync(
+                async () => (await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], [(byte)'a'], [], Noise(300_000))).Error is null);
+        }
+
+        cluster.Limits[away.Name] = 1_000_000;
+        await cluster.RestoreAsync();
+        await MemoryCluster.UntilAsync(() => cluster.Warnings.Any(IsAboutRoom));
+        return cluster.Servers.Single(server => server.Name == away.Name);
+    }
 
     /// <summary>Bytes that do not compress, so that the log keeps few of them.</summary>
     private static byte[] Noise(long length)
