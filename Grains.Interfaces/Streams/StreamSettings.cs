@@ -119,6 +119,9 @@ public sealed record StreamSettings
     /// <summary>The stream's move from or to another cluster; null for none. Meanwhile the settings change only by updates that name their version.</summary>
     [Id(40)] public StreamMove? Move { get; init; }
 
+    /// <summary>The mirrored stream or the sources, in the order of the stream's info.</summary>
+    public StreamSource[] Origins => Mirror is { } mirror ? [mirror] : Sources;
+
     /// <summary>The phase that the stored fields stand for. All other code asks this, or <see cref="Allows"/>, and not the fields.</summary>
     public StreamPhase Phase => this switch
     {

@@ -26,6 +26,11 @@ public sealed class SubjectTransform
     /// <summary>How often the destination refers to a wildcard of the source.</summary>
     public int WildcardUses => _destination.Sum(static token => token.WildcardUses);
 
+    /// <summary>A pattern that covers all transformed subjects. It ends at the first function, which may make any number of tokens.</summary>
+    public string Results => _destination.Select(static token => token.Literal).ToArray() is var tokens && Array.IndexOf(tokens, null) is >= 0 and var first
+        ? string.Join('.', tokens[..first].Append(">"))
+        : string.Join('.', tokens);
+
     /// <summary>Parses a transform. An empty source matches every subject.</summary>
     /// <returns>The error, in nats-server's words; null if the transform is valid.</returns>
     public static string? Parse(string source, string destination, out SubjectTransform? transform)

@@ -47,6 +47,9 @@ internal readonly struct TransformToken
         Split,
     }
 
+    /// <summary>The token itself; null for a function.</summary>
+    public string? Literal => _function == Function.Literal ? Encoding.UTF8.GetString(_text) : null;
+
     /// <summary>Whether this token stands for the rest of the subject.</summary>
     public bool IsRest => _function == Function.Literal && _text is [(byte)'>'];
 

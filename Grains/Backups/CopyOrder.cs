@@ -1,7 +1,7 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Transforms;
 
 namespace Bayou.Grains.Backups;
 
@@ -65,13 +65,9 @@ internal static class CopyOrder
         var destinations = new StreamSubjects();
         foreach (var stream in channels.Select(static channel => channel.Settings))
         {
-            if (stream?.Republish is { Mapping.Destination: { Length: > 0 } destination })
+            if (stream?.Republish?.Mapping is { } mapping && SubjectTransform.Parse(mapping.Source, mapping.Destination, out var transform) is null)
             {
-                // A function may make any number of tokens.
-                var fixedTokens = destination.Split('.').TakeWhile(static token => !token.StartsWith('$') || !token[1..].All(char.IsAsciiDigit))
-                    .TakeWhile(static token => !token.StartsWith("{{", StringComparison.Ordinal));
-                var start = string.Join('.', fixedTokens);
-                destinations.Add([start == destination ? start : $"{start}.{ChannelPattern.All}".TrimStart('.')], stream.Name);
+                destinations.Add([transform!.Results], stream.Name);
             }
         }
 
@@ -90,7 +86,7 @@ internal static class CopyOrder
             if (CreateChannel.Parser.ParseFrom(saved.Creation) is { Stream: { } record } creation)
             {
                 var stream = Settings = StreamCodec.ToSettings(record, creation.Name, creation.Replicas);
-                foreach (var origin in (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal))
+                foreach (var origin in stream.Origins.Where(static origin => origin.IsLocal))
                 {
                     Origins.Add(origin.KeyBeside(stream.Name));
                     DirectOrigins.AddRange(origin.Consumer.Length == 0 ? [Origins[^1]] : []);

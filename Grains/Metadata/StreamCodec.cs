@@ -20,6 +20,7 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.Replicas))]
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.Phase))]
+    [MapperIgnoreSource(nameof(StreamSettings.Origins))]
     [MapperIgnoreSource(nameof(StreamSettings.Group))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 

@@ -34,14 +34,11 @@ internal sealed partial class FeedJob(ChannelReplica channel, StreamSettings str
     /// <summary>The pause after a failure with an external origin. It is short because this server is not told when that origin is back.</summary>
     private TimeSpan ExternalPause => CallTimes.Of(services.Time).JobPause / 4;
 
-    /// <summary>The origins of a stream, in the order of its info.</summary>
-    public static StreamSource[] OriginsOf(StreamSettings stream) => stream.Mirror is { } mirror ? [mirror] : stream.Sources;
-
     public override IDisposable Begin(Action end)
     {
         // The supervisor begins the jobs of a stream one by one, so only the first of them makes the array.
         _figures = Channel.Feeds;
-        if (OriginsOf(stream).Length is var count && _figures.Length != count)
+        if (stream.Origins.Length is var count && _figures.Length != count)
         {
             Channel.Feeds = _figures = [.. Enumerable.Repeat(new SourceStats(), count)];
         }

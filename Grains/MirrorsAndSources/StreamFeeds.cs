@@ -40,7 +40,7 @@ public sealed partial class StreamFeeds(
             else if (stream is not null && stream.Allows(StreamUse.Store) && FindLed(stream) is { } channel)
             {
                 var elsewhereCount = 0;
-                foreach (var (place, origin) in FeedJob.OriginsOf(stream).Index())
+                foreach (var (place, origin) in stream.Origins.Index())
                 {
                     var isElsewhere = origin.IsLocal && _services.Remote.IsElsewhere(origin.KeyBeside(stream.Name));
                     elsewhereCount += isElsewhere ? 1 : 0;

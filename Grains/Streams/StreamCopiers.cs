@@ -31,7 +31,7 @@ internal sealed class StreamCopiers
 
     private static ILookup<string, StreamCopier> ListByOrigin(StreamSettings[] copying) =>
         (from stream in copying
-         from origin in stream.Mirror is { } mirror ? [mirror] : stream.Sources
+         from origin in stream.Origins
          where origin.IsLocal && origin.Consumer.Length == 0
          select (Origin: origin.KeyBeside(stream.Name), Copier: new StreamCopier(origin.CopierOf(stream.Name), origin.Filters)))
         .ToLookup(static one => one.Origin, static one => one.Copier, StringComparer.Ordinal);

@@ -38,8 +38,7 @@ internal sealed class CopyConsumerNames(StreamSettings stream, string? domain, u
     /// <summary>Lists the consumers of all origins, but for those that the origin's owner has prepared.</summary>
     public OriginConsumers List(Func<StreamSource, bool> isExternal)
     {
-        var origins = (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin is { Consumer: "", IsOnOldServer: false })
-            .ToLookup(isExternal);
+        var origins = stream.Origins.Where(static origin => origin is { Consumer: "", IsOnOldServer: false }).ToLookup(isExternal);
         return new OriginConsumers(Owner, [.. origins[true].Select(Of)], [.. origins[false].Select(Of)], [.. origins[true].Select(OtherOf)]);
     }
 

@@ -8,6 +8,14 @@ namespace Bayou.Unit.Grains.Streams;
 public sealed class SubjectTransformTests
 {
     [Theory]
+    [InlineData("a.*", "b.$x", "b.$x"), InlineData("a.>", "b.>", "b.>"), InlineData("a.*", "$1.c", ">"), InlineData("a.*", "b.{{split(1,-)}}.c", "b.>")]
+    public void Results_AreCoveredUpToTheFirstFunction(string source, string destination, string expected)
+    {
+        Assert.Null(SubjectTransform.Parse(source, destination, out var transform));
+        Assert.Equal(expected, transform!.Results);
+    }
+
+    [Theory]
     [InlineData("a.*.*", "a.{{partition(8,1,2)}}.{{wildcard(1)}}.{{wildcard(2)}}", "a.x.y", "a.2.x.y")]
     [InlineData("a.*.*", "a.{{partition(8,1,2)}}.{{wildcard(1)}}.{{wildcard(2)}}", "a.null.5f3c", "a.5.null.5f3c")]
     [InlineData("a.*.*", "a.{{partition(8,1,2)}}.{{wildcard(1)}}.{{wildcard(2)}}", "a.x", "a.x")]
