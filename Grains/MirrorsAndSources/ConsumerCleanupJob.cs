@@ -48,7 +48,8 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
 
     public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
     {
-        var named = services.Remote.NameConsumers(stream, await SiteMark.FindAsync(Channel, stream, services));
+        var site = await SiteMark.FindAsync(Channel, stream, services);
+        var named = services.Remote.NameConsumers(stream, site);
         var known = await Channel.QueryAsync(machine => ConsumerMarks.Read(machine.Sources, named.Owner));
 
         // Earlier versions and nats-server keep no marks, and may have left a consumer under its other name. The row may be a deleted stream's.
@@ -66,7 +67,8 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
         var outcomes = stale.Zip(results).ToLookup(static one => one.Second, static one => one.First);
         await MarkAsync(named.Owner, [.. outcomes[true]], mayExist: false);
         _waiting = outcomes[false].ToDictionary(static one => one, one => _waiting.GetValueOrDefault(one, services.Time.GetTimestamp()));
-        return await TryListAsync(named.Owner, [.. possible.Except(outcomes[true])]) && outcomes[true].Count() == stale.Count;
+        var isListed = await TryListAsync(named.Owner, [.. possible.Except(outcomes[true])]);
+        return await SiteMark.TryRaiseLevelAsync(site, services) && isListed && outcomes[true].Count() == stale.Count;
     }
 
     public override Task PauseAsync(TimeSpan usual, TimeProvider time, CancellationToken end) => Task.Delay(_pauses.Next(), time, end);
@@ -83,7 +85,7 @@ internal sealed partial class ConsumerCleanupJob(ChannelReplica channel, StreamS
     {
         var metadata = services.Host.Metadata;
         var (version, listed) = metadata.Consumers.Read(stream.Name, owner);
-        return (consumers is [] ? version == 0 : consumers.ToHashSet().SetEquals(listed))
+        return (consumers is [] ? version == 0 : consumers.ToHashSet().SetEquals(listed) && metadata.Consumers.ReadWaitedHours(stream.Name) == 0)
             || await ConsumerRows.TryWriteAsync(metadata, stream.Name, version, owner, consumers);
     }
 

@@ -14,11 +14,14 @@ namespace Bayou.Grains.MirrorsAndSources;
 internal sealed partial class DeletedCopyJob(string stream, FeedServices services)
     : SiloJob(new(JobKind.Source, stream, Place: -1), version: stream, peer: null)
 {
-    /// <summary>An origin that stays away for so long is taken to be gone. Each leader counts from its own first try.</summary>
+    /// <summary>An origin that stays away for so long is taken to be gone. The row counts the hours, since a date may jump.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(14);
 
     private readonly Backoff _pauses = ConsumerCleanupJob.CreatePauses(services.Time);
     private long? _begun;
+
+    /// <summary>The hours since then that the row has.</summary>
+    private int _notedHours;
 
     public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
     {
@@ -29,15 +32,18 @@ internal sealed partial class DeletedCopyJob(string stream, FeedServices service
         {
             var (version, consumers) = metadata.Consumers.Read(stream, owner);
             var left = await RemoveAsync(consumers, end);
-            if (services.Time.GetElapsedTime(_begun ??= services.Time.GetTimestamp()) >= LongestWait)
+            var hours = (int)services.Time.GetElapsedTime(_begun ??= services.Time.GetTimestamp()).TotalHours;
+            var waited = metadata.Consumers.ReadWaitedHours(stream) + hours - _notedHours;
+            if (waited >= LongestWait.TotalHours)
             {
                 Array.ForEach(left, one => LogLeft(services.Logger, stream, one.Name, one.Origin, one.Api));
                 left = [];
             }
 
-            if (left is [] || left.Length < consumers.Length)
+            if (left is [] || left.Length < consumers.Length || hours > _notedHours)
             {
-                await ConsumerRows.TryWriteAsync(metadata, stream, version, owner, left);
+                _notedHours = hours;
+                await ConsumerRows.TryWriteAsync(metadata, stream, version, owner, left, waited);
             }
         }
 

@@ -25,7 +25,7 @@ internal static class SiteMark
             return logged;
         }
 
-        // After a way back an earlier version would make other consumers. A new copy ends that way, unless a server is away. An upgrade alone does not.
+        // After a way back an earlier version would make other consumers. A new copy ends that way, once all servers are up. An upgrade alone does not.
         var isNew = stream.Created >= services.Started;
         if (isNew)
         {
@@ -43,4 +43,8 @@ internal static class SiteMark
             tail.Sources.Restore([new(Key, site), .. doubted.Select(one => ConsumerMarks.Write(former.Owner, one, mayExist: true))]));
         return site;
     }
+
+    /// <summary>Raises the format level for a mark that was logged while a server was away; false while that cannot be done.</summary>
+    public static async Task<bool> TryRaiseLevelAsync(ulong site, FeedServices services) =>
+        site == 0 || await services.Host.RequireLevelAsync(FormatLevels.SiteMarks) is null;
 }

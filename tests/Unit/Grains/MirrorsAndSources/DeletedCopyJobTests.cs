@@ -24,13 +24,15 @@ public sealed class DeletedCopyJobTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task ConsumerThatCannotBeDeleted_IsForgottenAfterTwoWeeks(bool isElsewhere)
+    public async Task ConsumerThatCannotBeDeleted_IsForgottenAfterTwoWeeks_AcrossChangesOfLeader(bool isElsewhere)
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         var job = await DeleteCopyAsync(fixture, isElsewhere);
         await job.TryAsync(status: null!, ConsumerFixture.Cancellation);
 
         fixture.Time.Advance(TimeSpan.FromDays(13));
+        await job.TryAsync(status: null!, ConsumerFixture.Cancellation);
+        job = CreateJob(fixture, isElsewhere);
         await job.TryAsync(status: null!, ConsumerFixture.Cancellation);
         Assert.Single(fixture.Host.Metadata.Consumers.Streams);
 
@@ -43,6 +45,11 @@ public sealed class DeletedCopyJobTests
     private async Task<DeletedCopyJob> DeleteCopyAsync(ConsumerFixture fixture, bool isElsewhere)
     {
         Assert.True(await ConsumerRows.TryWriteAsync(fixture.Host.Metadata, "ALL", version: 0, "owner", [new("$JS.shop.API", "SALES", "JS_SRC_1")]));
+        return CreateJob(fixture, isElsewhere);
+    }
+
+    private DeletedCopyJob CreateJob(ConsumerFixture fixture, bool isElsewhere)
+    {
         var remote = Fake.Of<IRemoteStreams>((method, _) => method switch
         {
             nameof(IRemoteStreams.IsElsewhere) => isElsewhere,

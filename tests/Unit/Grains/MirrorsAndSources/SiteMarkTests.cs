@@ -23,4 +23,18 @@ public sealed class SiteMarkTests
 
         Assert.Equal((isNew, isNew), (site == 7, fixture.Host.Level >= FormatLevels.SiteMarks));
     }
+
+    [Fact]
+    public async Task MarkThatWasLoggedWhileAServerWasAway_GetsItsLevelAfterwards()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var remote = Fake.Of<IRemoteStreams>(static (_, _) => new OriginConsumers("owner", Used: [], Idle: [], Former: []));
+        var services = new FeedServices(fixture.Host, Grains: null!, Protocols: [], remote, fixture.Time, NullLogger.Instance);
+        await fixture.Channel.LogSourcesAsync(static tail => tail.Sources.Restore([new("\nsite", 7)]));
+        Assert.True(fixture.Host.Level < FormatLevels.SiteMarks);
+
+        await new ConsumerCleanupJob(fixture.Channel, fixture.Channel.Stream!, elsewhereCount: 0, services).TryAsync(null!, ConsumerFixture.Cancellation);
+
+        Assert.True(fixture.Host.Level >= FormatLevels.SiteMarks);
+    }
 }
