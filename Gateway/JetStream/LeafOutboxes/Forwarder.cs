@@ -156,10 +156,14 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         }
         catch (IOException exception)
         {
-            if (exception is not UnansweredException || ++_silenceCount is not >= MaxSilences)
+            // A hub that has listed a stream before has JetStream, so its silence will pass.
+            if (exception is not UnansweredException || _queue.Listed != 0 || _silenceCount is null
+                || (!_queue.HasGivenUpList && ++_silenceCount < MaxSilences))
             {
                 return $"the hub does not say which streams it has: {exception.Message}";
             }
+
+            await _queue.GiveUpListAsync(end);
         }
 
         if (!_acks.Receiver.IsNamed)
@@ -201,6 +205,11 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     private async Task FinishAsync(HubConnection hub, StoredMessage[] messages, Dictionary<ulong, string> aside, CancellationToken end)
     {
+        if (_acks.Receiver.Listed is not null && _acks.LastListed is { } listed)
+        {
+            await _queue.NoteListedAsync(listed, end);
+        }
+
         var wasAside = _queue.IsOffering;
         await _queue.FinishAsync(messages, aside, end);
         _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
@@ -316,14 +325,15 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
     {
         if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || await streams.TakeAnyAsync([message.Subject], end) is not false
-            || (_acks.LastListed is { } last && !await streams.IncludeAsync(last, end)))
+            || (_queue.Listed != 0 && !await streams.IncludeAsync(_queue.Listed, end)))
         {
             return false;
         }
 
         _unlisted ??= (message.Sequence, time.GetTimestamp());
-        if (time.GetElapsedTime(_unlisted.Value.Since) >= UnwantedTime)
+        if (_queue.HasGivenUpList || time.GetElapsedTime(_unlisted.Value.Since) >= UnwantedTime)
         {
+            await _queue.GiveUpListAsync(end);
             (_acks.Receiver, _needsList) = (_acks.Receiver with { Listed = null }, false);
         }
 

@@ -31,12 +31,24 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     /// <summary>Whether that message is not one that was set aside, but one that overtakes those that wait.</summary>
     public bool IsProbing => _marks.Offered > _marks.AsideTo;
 
+    /// <inheritdoc cref="OutboxMarks.Listed"/>
+    public ulong Listed => _marks.Listed;
+
+    /// <inheritdoc cref="OutboxMarks.HasGivenUpList"/>
+    public bool HasGivenUpList => _marks.HasGivenUpList;
+
     /// <summary>Reads the marks, which another server may have changed.</summary>
     public async Task BeginAsync(CancellationToken end)
     {
         (_marks, var first) = await outbox.ReadMarksAsync(end);
         (_after, HasAside) = (_marks.AsideTo, first <= _marks.AsideTo);
     }
+
+    /// <summary>Notes that a stream of the hub's list has acknowledged.</summary>
+    public Task NoteListedAsync(string stream, CancellationToken end) =>
+        MarkAsync(_marks with { Listed = OutboxMarks.NumberOf(stream), HasGivenUpList = false }, end);
+
+    public Task GiveUpListAsync(CancellationToken end) => MarkAsync(_marks with { HasGivenUpList = true }, end);
 
     /// <summary>Begins to offer the next message that is set aside, if that is due. Call it only when the fate of all that was sent is known.</summary>
     public async Task<bool> TryOfferAsync(CancellationToken end)
@@ -111,7 +123,7 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
 
         HasAside |= aside.Count > 0;
         _lastOffered = IsOffering ? _marks.Offered : _lastOffered;
-        await MarkAsync(new OutboxMarks(aside.Keys.Append(_marks.AsideTo).Max(), Offered: 0), end);
+        await MarkAsync(_marks with { AsideTo = aside.Keys.Append(_marks.AsideTo).Max(), Offered = 0 }, end);
         _after = Math.Max(_after, sequences[^1]);
     }
 

@@ -398,7 +398,7 @@ public sealed class ForwardingTests : IAsyncDisposable
     }
 
     [Fact, Trait("Stage", "long")]
-    public async Task Another_leaf_does_not_stand_in_for_a_stream_that_a_hub_without_a_domain_has_lost()
+    public async Task Another_leaf_does_not_stand_in_for_a_stream_that_a_hub_without_a_domain_has_lost_even_after_a_restart()
     {
         var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(), domain: ""), "centre");
         await centre.Connection.AskJetStreamAsync("STREAM.CREATE.A", """{"name":"A","subjects":["SALES.a"]}""");
@@ -411,6 +411,8 @@ public sealed class ForwardingTests : IAsyncDisposable
         await UntilAsync(() => CountAsync(till, Outbox), static count => count == 0);
 
         await centre.Connection.AskJetStreamAsync("STREAM.DELETE.A");
+        shop = await KillAndRestartAsync(shop);
+        till = await _servers.ConnectAsync(shop);
         await till.PublishAsync("SALES.a", "2");
 
         await UntilAsync(
@@ -427,13 +429,25 @@ public sealed class ForwardingTests : IAsyncDisposable
               B { jetstream: {{jetStream}}, users: [ { user: shop, password: shop } ], imports: [ { service: { account: A, subject: "SALES.>" } } ] }
             }
             """;
-        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, accounts, domain: ""), "centre");
+        var hub = await StartHubAsync(NatsServer, accounts, domain: "");
+        var centre = await _servers.ConnectAsync(hub, "centre");
         await centre.CreateAsync("SALES");
-        var till = await _servers.ConnectAsync(await StartShopAsync(LoginAt(_port)));
+        var shop = await StartShopAsync(LoginAt(_port));
+        var till = await _servers.ConnectAsync(shop);
 
         await SellAsync(till, 1, 5);
 
         await ExpectAsync(centre, till, 5);
+
+        // The minute of waiting, in which the leaf asks 12 times or more, is not repeated after a restart.
+        var observer = await _servers.ConnectAsync(hub, "shop");
+        var questions = observer.Connection.Subscribe("$JS.API.STREAM.NAMES");
+        await observer.Connection.RoundTripAsync();
+        till = await _servers.ConnectAsync(await KillAndRestartAsync(shop));
+        await SellAsync(till, 6, 5);
+
+        await ExpectAsync(centre, till, 10);
+        Assert.InRange(TakeAll(questions).Count, 1, 11);
     }
 
     [Fact, Trait("Stage", "extended")]
