@@ -197,7 +197,7 @@ internal sealed class Layout(World world, Random random)
         hubs.ForEach(static hub => hub.Settings.Block("leafnodes")["listen"] = hub.ListenOf(Port.Leaves));
         foreach (var account in world.Accounts)
         {
-            var login = account.IsGlobal ? account.Owner : account.AddUser($"{leaf.Name}-{account.Name}");
+            var login = leaf.HubLogins[account] = account.IsGlobal ? account.Owner : account.AddUser($"{leaf.Name}-{account.Name}");
             var remote = new JsonObject { ["urls"] = hubs.Select(hub => $"nats-leaf://{login.InUrl}{hub.AddressOf(Port.Leaves)}").ToJson() };
             if (!account.IsGlobal)
             {

@@ -35,6 +35,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>The regions that the remotes of a leaf list.</summary>
     public List<Site> Hubs { get; } = [];
 
+    /// <summary>The users as which a leaf logs in at its hubs.</summary>
+    public Dictionary<Account, Login> HubLogins { get; } = [];
+
     /// <summary>Its share of the time that bytes take between it and another site.</summary>
     public TimeSpan Distance { get; set; }
 
