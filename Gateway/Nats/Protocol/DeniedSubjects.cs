@@ -14,7 +14,8 @@ public static class DeniedSubjects
 
     /// <summary>Whether a stream must store a message under the subject that it was sent to, and without the header, which a client may have set.</summary>
     public static bool HasOne(in PublishedMessage message) =>
-        (!message.StoredSubject.IsEmpty && message.Publisher?.MayName(message.StoredSubject) is false) || IsMarked(message.Headers);
+        (!message.StoredSubject.IsEmpty && (IsNeverMarked(message.Subject) || message.Publisher?.MayName(message.StoredSubject) is false))
+        || IsMarked(message.Headers);
 
     /// <summary>The message as a stream is to store it.</summary>
     public static PublishedMessage Drop(scoped in PublishedMessage message) =>
@@ -23,13 +24,14 @@ public static class DeniedSubjects
     public static byte[] Unmark(byte[] headers) => !IsMarked(headers) ? headers
         : HeaderBlock.Rewrite(headers, "", Header) is var rest && rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
 
-    /// <summary>Whether a message needs the header. Deliveries to inboxes and to the usual subjects of mirrors do not: they are not for streams.</summary>
-    internal static bool NeedsMark(in PublishedMessage message) =>
-        !message.StoredSubject.IsEmpty && !message.Subject.StartsWith("_INBOX"u8) && !message.Subject.StartsWith("$JS."u8)
-        && !message.Subject.StartsWith("_R_."u8) && !message.Subject.StartsWith("_GR_."u8) && HasOne(message);
+    internal static bool NeedsMark(in PublishedMessage message) => !message.StoredSubject.IsEmpty && !IsNeverMarked(message.Subject) && HasOne(message);
 
     internal static PublishedMessage Mark(scoped in PublishedMessage message) =>
         With(message, HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
+
+    /// <summary>Deliveries to inboxes and to the usual subjects of mirrors get no header. So a stream that captures one cannot trust its subject.</summary>
+    private static bool IsNeverMarked(ReadOnlySpan<byte> subject) =>
+        subject.StartsWith("_INBOX"u8) || subject.StartsWith("$JS."u8) || subject.StartsWith("_R_."u8) || subject.StartsWith("_GR_."u8);
 
     private static bool IsMarked(ReadOnlySpan<byte> headers) => !headers.IsEmpty && !HeaderBlock.Find(headers, "Bayou-Denied-Subject"u8).IsEmpty;
 

@@ -130,7 +130,8 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
     /// </summary>
     public bool IsToldTo(Peer listener) => Peer is null
         ? listener.IsIn(Scope)
-        : listener.ForwardsTo(Peer) && !listener.IsOf(Origin) && !(listener.IsIsolated && Origin is not null)
+        : ((listener.ForwardsTo(Peer) && !listener.IsOf(Origin)) || (IsOfMark && AreHubAndLeaf(Peer, listener)))
+            && !(listener.IsIsolated && Origin is not null)
             && (IsOfMark || !listener.IsHub || !(Peer.IsHub || (Peer.Kind == ConnectionKind.Route && Origin is not null)));
 
     /// <summary>
@@ -141,4 +142,7 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
         : Scope == InterestScope.NearestOfDomain ? ClusterPeer.DomainGroup
         : listener.IsHub && Scope is InterestScope.ThisServer or InterestScope.OwnClients ? ((LeafPeer)listener).ServiceGroup
         : null;
+
+    /// <summary>A mark passes between two such connections even to its own cluster, or two sides that dial each other would get each message twice.</summary>
+    private static bool AreHubAndLeaf(Peer one, Peer other) => one is LeafPeer && other is LeafPeer && one.IsHub != other.IsHub;
 }

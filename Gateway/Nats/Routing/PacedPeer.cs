@@ -30,7 +30,7 @@ public abstract class PacedPeer : Peer
     /// <summary>The size of the largest message that was queued.</summary>
     internal int LargestBytes => Volatile.Read(ref _largestBytes);
 
-    /// <summary>Messages that were not sent, because the connection was full or they were too large.</summary>
+    /// <summary>Messages that have not crossed, because the connection was full or they were too large.</summary>
     internal long DroppedCount => Interlocked.Read(ref _droppedCount);
 
     /// <summary>Whether publishers must not wait for this connection, which is filling up and too slow to catch up soon.</summary>
@@ -58,9 +58,11 @@ public abstract class PacedPeer : Peer
             return true;
         }
 
-        Interlocked.Increment(ref _droppedCount);
+        CountDrop();
         return false;
     }
+
+    internal void CountDrop() => Interlocked.Increment(ref _droppedCount);
 
     /// <summary>Counts a message that is queued for <see cref="LargestBytes"/>.</summary>
     internal void NoteSize(in PublishedMessage message)

@@ -63,7 +63,7 @@ public sealed class Estate : Sites
           SYS { users: [ { user: SYS, password: SYS } ] }
           JS {
             jetstream: enabled
-            users: [ { user: JS, password: JS }, { user: harbour, password: harbour, permissions { publish: "sales.harbour.>" } } ]
+            users: [ { user: JS, password: JS }, { user: harbour, password: harbour, permissions { publish: ["sales.harbour.>", "_INBOX.harbour"] } } ]
           }
           LENT { users: [ { user: LENT, password: LENT } ]
             {{ofLent}}
@@ -178,6 +178,20 @@ public sealed class EstateTests(Estate estate) : IClassFixture<Estate>
 
         static async Task<JsonElement> StateAsync(NatsConnection owner) =>
             (await owner.AskJetStreamAsync("STREAM.INFO.SALES", """{"subjects_filter":">"}""")).GetProperty("state");
+    }
+
+    [Fact]
+    public async Task A_stream_of_another_leaf_that_captures_an_inbox_keeps_no_subject_that_the_leaf_may_not_publish_to()
+    {
+        var (atHub, atShop) = (await estate.Hub.ConnectAsync("JS"), await estate.Shop.ConnectAsync("JS"));
+        await Site.AskAsync(atShop, "$JS.API.STREAM.CREATE.AUDIT", """{"name":"AUDIT","subjects":["_INBOX.harbour"]}""");
+        await Site.SettleAsync(atHub, atShop);
+        using var leaf = await LogInAsync("harbour");
+
+        await leaf.RoundTripAsync("LMSG _INBOX.harbour $JS.ACK.S.c.1.1.1.1.0@sales.airport.till 1\r\nx\r\n");
+
+        var stored = await Site.AskAsync(atShop, "$JS.API.STREAM.MSG.GET.AUDIT", """{"seq":1}""");
+        Assert.Equal("_INBOX.harbour", stored.GetProperty("message").GetProperty("subject").GetString());
     }
 
     [Fact]

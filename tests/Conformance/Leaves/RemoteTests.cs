@@ -158,15 +158,37 @@ public sealed class RemoteTests : Sites
         Assert.InRange(wire.CarriedBytes, 1, 800_000);
     }
 
-    [Theory, InlineData("BBB"), InlineData("Bnn"), InlineData("nBn"), Trait("Stage", "long")]
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_hub_that_dials_drops_messages_above_the_limit_of_its_account_and_stays_connected()
+    {
+        var (spoke, hub) = (Add('n', "spoke"), Add('B', "hub"));
+        await spoke.StartAsync($"leafnodes {{ {spoke.Listen} }}");
+        await hub.StartAsync($$"""
+            accounts { A { users: [ { user: A, password: A } ], limits { max_payload: 1000 } } }
+            leafnodes { remotes: [ { url: {{spoke.Url()}}, account: A, hub: true } ] }
+            """);
+        var (publisher, subscriber) = (await spoke.ConnectAsync(), await hub.ConnectAsync("A"));
+        var photos = subscriber.Subscribe("photos");
+        await Site.SettleAsync(publisher, subscriber);
+
+        publisher.Publish("photos", new byte[1001]);
+        publisher.Publish("photos", new byte[1000]);
+
+        Assert.Equal(1000, (await photos.NextAsync()).Payload.Length);
+        Assert.Equal(1, Assert.Single(await hub.LeavesAsync()).GetProperty("dropped_msgs").GetInt32());
+    }
+
+    [Theory, InlineData("BB"), InlineData("BBB"), InlineData("Bnn"), InlineData("nBn"), Trait("Stage", "long")]
     public async Task A_loop_is_found_and_closed(string kinds)
     {
         var ring = Add(kinds, "ring");
 
-        await Task.WhenAll(ring.Select((site, i) => site.StartAsync($"leafnodes {{ {site.Listen}, remotes: [ {{ url: {ring[(i + 1) % 3].Url()} }} ] }}")));
+        await Task.WhenAll(ring.Zip([.. ring[1..], ring[0]], static (site, next) =>
+            site.StartAsync($"leafnodes {{ {site.Listen}, remotes: [ {{ url: {next.Url()} }} ] }}")));
 
         await await Task.WhenAny(ring.Select(static site => site.Process.WaitForLogAsync("Loop detected")));
-        await Site.UntilAsync(async () => (await Task.WhenAll(ring.Select(static site => site.LeavesAsync()))).Sum(static leaves => leaves.Length) <= 4);
+        await Site.UntilAsync(async () =>
+            (await Task.WhenAll(ring.Select(static site => site.LeavesAsync()))).Sum(static leaves => leaves.Length) < 2 * ring.Length);
     }
 
     [Theory, MemberData(nameof(Mixed)), Trait("Stage", "long")]

@@ -40,6 +40,14 @@ public sealed class LeafConfigTests
     [InlineData("leafnodes { remotes: [ { url: 'nats://:7422' } ] }")]
     public void WhatNatsServerStartsWith_IsNoError(string text) => Assert.NotNull(LoadText(text).Options);
 
+    [Theory, InlineData("ann", true), InlineData("bob", false)]
+    public void RemoteThatIsListedTwice_IsAWarning(string user, bool isTwice)
+    {
+        var loaded = LoadText($"leafnodes {{ remotes: [ {{ url: 'nats://ann:p@hub.test' }}, {{ url: 'nats://{user}:p@hub.test' }} ] }}");
+        Assert.NotNull(loaded.Options);
+        Assert.Equal(isTwice, loaded.Warnings.Any(static warning => warning.Contains("listed twice", StringComparison.Ordinal)));
+    }
+
     [Theory]
     [InlineData("url: 'nats://ann:hidden@hub.test:port'", "URL number 1 of a remote is invalid")]
     [InlineData("url: 'nats://hub.test', nkey: hidden", "must be the private key of a user")]

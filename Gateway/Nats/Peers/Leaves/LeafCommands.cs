@@ -101,6 +101,12 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
+        if (command.Headers.Length + command.Payload.Length > session.AdmittedBytes)
+        {
+            leaf.CountDrop();
+            return ProtocolError.None;
+        }
+
         // Another server strips the _GR_ prefix from a reply, so the permissions apply to the subject behind it.
         var isAnswer = ReplyWays.HasWay(command.Subject);
         var subject = isAnswer ? command.Subject[ReplyWays.PrefixBytes..] : command.Subject;

@@ -90,6 +90,9 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>The largest message that the other server may send.</summary>
     public int MaxPayloadBytes => Math.Max(Leaf.LimitPayload(Services.Options.MaxPayloadBytes), LargestAnswerBytes);
 
+    /// <summary>Larger messages are dropped. A leaf that its hub has dialed is not told the hub's limits, which hold all the same.</summary>
+    public int AdmittedBytes { get; private set; } = int.MaxValue;
+
     /// <summary>
     /// A server that this one has dialed does not know the limit here, and would end each connection with the same message of a mirror. An outbox may have to
     /// fetch such a message, which grows by a third as JSON, and MQTT lists the subjects of its streams there.
@@ -255,7 +258,7 @@ internal sealed partial class LeafSession : IDisposable
     [LoggerMessage(1505, LogLevel.Error, "{Leaf} - Leafnode Error {Text}")]
     private static partial void LogError(ILogger logger, LeafConnection leaf, string text);
 
-    [LoggerMessage(1506, LogLevel.Warning, "{Leaf} - Dropped {Count} messages: max_pending bytes wait for the line, or they exceed max_payload there")]
+    [LoggerMessage(1506, LogLevel.Warning, "{Leaf} - Dropped {Count} messages: max_pending bytes wait for the line, or they exceed a max_payload")]
     private static partial void LogDropped(ILogger logger, LeafConnection leaf, long count);
 
     [LoggerMessage(1507, LogLevel.Error, "{Leaf} - maximum subscriptions exceeded: the leaf gets no messages for those beyond {Count}")]
@@ -267,8 +270,15 @@ internal sealed partial class LeafSession : IDisposable
     {
         private THandler _handler = handler;
 
-        public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error) =>
-            new RouteParser<THandler>(session.Leaf.Login is null ? MaxDialedLineBytes : MaxControlLineBytes, session.MaxPayloadBytes, isOfLeaf: true)
+        public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error)
+        {
+            if (session.Leaf.Remote is { IsHub: true })
+            {
+                session.AdmittedBytes = session.Leaf.LimitPayload(session.Services.Options.MaxPayloadBytes);
+            }
+
+            return new RouteParser<THandler>(session.Leaf.Login is null ? MaxDialedLineBytes : MaxControlLineBytes, session.MaxPayloadBytes, isOfLeaf: true)
                 .Parse(input, ref _handler, out consumed, out needed, out error);
+        }
     }
 }

@@ -92,6 +92,13 @@ internal static class LeafRemoteSchema
             reader.Report.AddWarning(entry.Location, "a remote without urls has no effect");
         }
 
+        if (remotes.Where(static remote => remote is { IsDisabled: false, Urls.Count: > 0 })
+            .CountBy(static remote => (remote.Account, remote.Urls[0], remote.CredentialsFile, remote.Seed, remote.Tls?.CertificateFile))
+            .Any(static same => same.Value > 1))
+        {
+            reader.Report.AddWarning(entry.Location, "a remote is listed twice for one account: the hub closes each of the two connections for the other");
+        }
+
         if (Array.Exists(remotes, static remote => remote is { CredentialsFile: not null, Seed: not null }))
         {
             reader.AddError(entry, "a remote can have credentials or an nkey, not both");

@@ -28,6 +28,17 @@ public sealed class LeafInterestTests
         Assert.Equal(leaves.Select(leaf => table.WeightFor(leaf, jobs)), leaves.Select(table.WeighForLeaves(jobs).For));
     }
 
+    /// <summary>Several leaves or several hubs in one cluster are no loop. A leaf and a hub are.</summary>
+    [Theory, InlineData(false, false), InlineData(false, true), InlineData(true, false), InlineData(true, true)]
+    public void MarkOfALoop_GoesBackToItsCluster_OnlyFromItsLeafToItsHubOrTheOtherWay(bool isFromHub, bool isToHub)
+    {
+        var router = new SubjectRouter();
+        var (source, listener) = (Leaf.Of(router, "a", isFromHub), Leaf.Of(router, "a", isToHub));
+        var interest = new InterestSource(InterestScope.Cluster, source) { Origin = source.Origin };
+
+        Assert.Equal((false, isFromHub != isToHub), (interest.IsToldTo(listener), (interest with { IsOfMark = true }).IsToldTo(listener)));
+    }
+
     [Fact]
     public void Route_HearsOfTheInterestOfAHub_OnlyWhileItIsCarried()
     {
