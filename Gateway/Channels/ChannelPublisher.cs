@@ -22,7 +22,7 @@ public sealed partial class ChannelPublisher(
     IPubAckWriter acks,
     Action<ChannelName> onRefused,
     ILogger logger,
-    RecordEncryption encryption) : IThreadPoolWorkItem
+    RecordEncryption encryption) : IPublishTarget, IThreadPoolWorkItem
 {
     /// <summary>
     /// Most calls under way at a time; several hide the latency of a sync. Each call carries the number of calls ahead of it, by which the channel restores

@@ -9,7 +9,7 @@ namespace Bayou.Gateway.Channels;
 /// <param name="Verdict">Why. The reason is <see cref="PublishRefusal.None"/> if it was not sent, because it must not overtake one that is held back.</param>
 /// <param name="Channel">The way to its channel; null if it cannot be sent there again.</param>
 /// <param name="Message">The message, if it has a <paramref name="Channel"/>.</param>
-public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, ChannelPublisher? Channel = null, HeldRecord? Message = null)
+public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublishTarget? Channel = null, HeldRecord? Message = null)
 {
     /// <summary>Whether the channel's rules forbid this very message, so that no later try can succeed.</summary>
     public bool IsFinal { get; init; } = Verdict.Reason is PublishRefusal.WrongLastSequence or PublishRefusal.WrongLastMessageId
@@ -36,7 +36,7 @@ public sealed class RefusalNotes
 
     private readonly Lock _gate = new();
     private List<RefusedPublish>? _refused;
-    private volatile ChannelPublisher[] _heldChannels = [];
+    private volatile IPublishTarget[] _heldChannels = [];
 
     /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
@@ -47,7 +47,7 @@ public sealed class RefusalNotes
     internal bool HasAny => Volatile.Read(ref _refused) is not null;
 
     /// <summary>Names the channels for which the sender holds messages back. Later messages for them are noted as refused, and not sent. Any thread.</summary>
-    public void HoldBack(ChannelPublisher[] channels) => _heldChannels = channels;
+    public void HoldBack(IPublishTarget[] channels) => _heldChannels = channels;
 
     /// <summary>Any thread.</summary>
     public void Add(RefusedPublish refused)
@@ -72,7 +72,7 @@ public sealed class RefusalNotes
     }
 
     /// <summary>Marks the refusals that a stored message has overtaken. Any thread.</summary>
-    internal void NoteStored(ChannelPublisher channel, ReadOnlySpan<byte> subject)
+    public void NoteStored(IPublishTarget channel, ReadOnlySpan<byte> subject)
     {
         lock (_gate)
         {
@@ -86,5 +86,6 @@ public sealed class RefusalNotes
         }
     }
 
-    internal bool IsHeldBack(ChannelPublisher channel) => _heldChannels is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
+    /// <summary>Whether the message that is being published must wait behind others for its channel. On the sender's read loop only.</summary>
+    public bool IsHeldBack(IPublishTarget channel) => _heldChannels is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
 }

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
@@ -173,6 +174,10 @@ public sealed class StreamingConnection : IOpenRequests
         _touched.Clear();
         _captured?.SendTouched(backlog);
     }
+
+    /// <summary>Holds the client back until fewer bytes wait for the connection by which its publishes reach their store. On the read loop only.</summary>
+    public void HoldUntilDrained(Connection way, long belowBytes) =>
+        _reader?.Hold(way.WaitUntilDrainedAsync(belowBytes, CancellationToken.None).AsTask(), PublishBacklog.Timeout);
 
     public void OnPublishesCompleted(int count)
     {

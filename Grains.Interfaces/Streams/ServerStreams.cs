@@ -26,9 +26,19 @@ public static class ServerStreams
     /// <summary>Whether it has sessions, messages or retained values of MQTT: one of Bayou's three, or one that a takeover has brought.</summary>
     public static bool IsOfMqtt(string stream) => ChannelKey.Parse(stream).Name.StartsWith("$MQTT_", StringComparison.Ordinal);
 
-    /// <summary>Whether it is the stream of MQTT's sessions, and no client can have put a session into it.</summary>
-    public static bool HoldsSessions(StreamSettings stream) =>
-        ChannelKey.Parse(stream.Name).Name == MqttSessions && stream is { Subjects: [MqttSessionsSubject], Transform: null, Sources: [] };
+    /// <summary>
+    /// The beginning of all subjects in a stream of MQTT's sessions, into which no client can publish one: empty for that of this cluster, and not for that of
+    /// a leaf without JetStream. Null for any other stream.
+    /// </summary>
+    public static string? FindSessionPrefix(StreamSettings stream)
+    {
+        var name = ChannelKey.Parse(stream.Name).Name;
+        var ofLeaf = name.StartsWith($"{MqttSessions}_", StringComparison.Ordinal) ? $"$MQTT.at.{name[(MqttSessions.Length + 1)..]}.sessions." : null;
+        return stream is not { Subjects: [var subject], Transform: null, Sources: [] } ? null
+            : name == MqttSessions && subject == MqttSessionsSubject ? ""
+            : subject == $"{ofLeaf}>" ? ofLeaf
+            : null;
+    }
 
     /// <summary>Whether the server stores a session, or a part of one, under this subject.</summary>
     public static bool IsOfSession(ReadOnlySpan<byte> subject) => Begins(subject, MqttSessionPrefix) || Begins(subject, MqttFiltersPrefix);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
@@ -17,6 +18,9 @@ internal sealed class ServerRoom
 {
     /// <summary>Bytes by which new sessions of MQTT may grow their stream while there is no room, so that devices can still connect.</summary>
     private const long SessionReserveBytes = 1 << 20;
+
+    /// <summary>The same for all sessions of a leaf together, since it could say of any message that it replaces one.</summary>
+    private const long LeafReserveBytes = 4 << 20;
 
     /// <summary>Bytes by which a snapshot may pass the limit. A full cluster is often a little above it, and must still replace a lost server.</summary>
     private const long SnapshotSlackBytes = 1 << 20;
@@ -57,7 +61,7 @@ internal sealed class ServerRoom
         private Tally[] _tallies = [room._all];
         private StreamSettings? _stream;
         private bool _isInMemory;
-        private bool _holdsSessions;
+        private byte[]? _sessionPrefix;
         private bool _isReleased;
         private volatile bool _awaitsRoom;
         private long _bytes;
@@ -84,7 +88,7 @@ internal sealed class ServerRoom
                 Set(bytes);
             }
 
-            (_stream, _holdsSessions) = (stream, ServerStreams.HoldsSessions(stream));
+            (_stream, _sessionPrefix) = (stream, ServerStreams.FindSessionPrefix(stream) is { } prefix ? Encoding.UTF8.GetBytes(prefix) : null);
         }
 
         /// <summary>Takes the other silos that have a replica of the stream.</summary>
@@ -152,7 +156,7 @@ internal sealed class ServerRoom
         public bool Takes(in RecordBatch batch, bool hasRoom)
         {
             _bytesWhenFull = hasRoom ? null : _bytesWhenFull ?? _bytes;
-            return hasRoom || (_holdsSessions && FitsAsSessions(batch));
+            return hasRoom || (_sessionPrefix is { } prefix && FitsAsSessions(batch, prefix));
         }
 
         /// <summary>
@@ -173,12 +177,12 @@ internal sealed class ServerRoom
 
         private bool HasRoom(long bytes) => !(bytes > room.LeftBytes(_isInMemory)) && FitsElsewhere(_isInMemory, bytes);
 
-        private bool FitsAsSessions(in RecordBatch batch)
+        private bool FitsAsSessions(in RecordBatch batch, ReadOnlySpan<byte> prefix)
         {
             var areKnown = true;
             foreach (var record in batch)
             {
-                if (!ServerStreams.IsOfSession(record.Subject))
+                if (!record.Subject.StartsWith(prefix) || !ServerStreams.IsOfSession(record.Subject[prefix.Length..]))
                 {
                     return false;
                 }
@@ -186,7 +190,8 @@ internal sealed class ServerRoom
                 areKnown &= PublishHeaders.Read(record.Headers).ExpectedLastSubjectSequence > 0;
             }
 
-            return areKnown || _bytes + batch.Bytes.Length <= _bytesWhenFull + SessionReserveBytes;
+            var reserveBytes = !areKnown ? SessionReserveBytes : prefix.IsEmpty ? long.MaxValue : LeafReserveBytes;
+            return _bytes + batch.Bytes.Length - _bytesWhenFull <= reserveBytes;
         }
     }
 

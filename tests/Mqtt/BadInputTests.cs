@@ -68,6 +68,7 @@ public sealed class BadInputTests(SharedServer server)
         ["name of the protocol: v3 3.1.2-1; v5 3.1.2-1"] = Packet(0x10, [.. Text("HTTP"), 4, 2, 0, 0, .. Text("a")]),
         ["password without a user: v3 3.1.2-22"] = Packet(0x10, [.. Text("MQTT"), 4, 0x42, 0, 0, .. Text("a"), .. Text("password")]),
         ["wildcard in a will's topic: v3 3.2.2-6"] = new Hello { WillTopic = "#" }.Encode(),
+        ["a will of version 5 without a topic"] = new Hello(5) { WillTopic = "" }.Encode(),
         ["silence"] = [0x10],
     };
 
@@ -109,7 +110,7 @@ public sealed class BadInputTests(SharedServer server)
 
     /// <summary>v3 3.1.4-1; v5 3.1.4-1.</summary>
     [Theory, MemberData(nameof(ConnectNames))]
-    public async Task A_malformed_connect_is_answered_only_in_version_5(string name)
+    public async Task A_malformed_connect_gets_no_answer(string name)
     {
         var (flags, fields) = Connects[name];
         foreach (var version in (byte[])[4, 5])
@@ -118,7 +119,7 @@ public sealed class BadInputTests(SharedServer server)
             byte[] payload = [.. fields[0], .. (flags & 4) == 0 ? [] : none, .. fields[1..].SelectMany(static field => field)];
             using var client = await OpenAsync(await server.GetPortAsync(), version);
             await client.SendAsync(Packet(0x10, [.. Text("MQTT"), version, flags, 0, 0, .. none, .. payload]));
-            Assert.Equal(version == 5 ? 0x81 : null, await client.ExpectEndAsync());
+            Assert.Null(await client.ExpectEndAsync());
         }
     }
 

@@ -61,6 +61,7 @@ public sealed class HubStoreTests
         var process = await hub.GetAsync();
         using var display = await edge.ConnectAsync(new Hello());
         await display.SubscribeAsync("reading", 1);
+        using var lamp = await edge.ConnectAsync(new Hello { WillTopic = "reading", WillQos = 1 });
         using var sensor = await edge.ConnectAsync(new Hello(5));
         await sensor.PublishAsync("reading", "before", qos: 0);
         Assert.Equal("before", await display.TakeAsync());
@@ -72,6 +73,8 @@ public sealed class HubStoreTests
         // The server is busy, and not out of quota, if the message has left before the leaf saw its connection end.
         Assert.True(await sensor.ExpectEndAsync() is 0x97 or 0x89);
         (await ConnectAsync(edge.Port, new Hello(), code: 3)).Dispose();
+        await lamp.PublishAsync("reading", "on the topic of a will", qos: 0);
+        Assert.Equal("on the topic of a will", await display.TakeAsync());
 
         await using var restarted = await process.StartAgainAsync();
         using var back = await edge.ConnectAsync(new Hello());
@@ -196,40 +199,13 @@ public sealed class HubStoreTests
         await Eventually.HoldsAsync(async () => await server.ReadMetricAsync("bayou_mqtt_sessions_away") == 1);
     }
 
-    private sealed class Hub(int leafPort) : RunningServer
+    [Fact]
+    public async Task The_log_is_created_at_a_hub_that_allows_only_a_short_duplicate_window()
     {
-        public string More { get; init; } = "";
-
-        protected override string Configuration =>
-            $"jetstream {{ domain: hub }}\nleafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}\n{More}";
-    }
-
-    private sealed class Edge(int leafPort) : RunningServer
-    {
-        public int Port { get; } = FreePort.Find();
-
-        public string Name { get; init; } = "shop.1";
-
-        public string More { get; init; } = "";
-
-        protected override string Configuration => $$"""
-            server_name: "{{Name}}"
-            {{More}}
-            mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub }
-            leafnodes { remotes: [ { url: "nats://127.0.0.1:{{leafPort}}" } ] }
-            """;
-
-        /// <summary>Connects as soon as the hub is reached.</summary>
-        public async Task<Wire> ConnectAsync(Hello hello)
-        {
-            await GetAsync();
-            Wire? wire = null;
-            await Eventually.HoldsAsync(async () =>
-            {
-                wire?.Dispose();
-                return (wire = await Wire.ConnectAsync(Port, hello, code: null)).ConnAck[1] == 0;
-            });
-            return wire!;
-        }
+        await using var hub = new Hub(_leafPort) { MoreJetStream = "limits { duplicate_window: \"1m\" }" };
+        await using var edge = new Edge(_leafPort);
+        await hub.GetAsync();
+        using var sensor = await edge.ConnectAsync(new Hello(5));
+        Assert.Equal(0, await sensor.PublishAsync("reading", "1", qos: 2));
     }
 }

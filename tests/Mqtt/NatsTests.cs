@@ -95,6 +95,16 @@ public sealed class NatsTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_message_that_is_published_again_with_its_headers_has_the_qos_that_is_asked_for()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        using var device = await ConnectAsync(server.Port);
+        await device.SubscribeAsync(_name, 2);
+        await nats.PublishAsync(_name, "online", new NatsHeaders { ["Nmqtt-Pub"] = "1", ["Nmqtt-Ordered"] = "1", ["Nmqtt-Qos"] = "2" });
+        Assert.Equal(2, (await device.ReceiveAsync()).Qos);
+    }
+
+    [Fact]
     public async Task Nats_clients_read_and_set_retained_messages()
     {
         await using var nats = await server.ConnectNatsAsync();

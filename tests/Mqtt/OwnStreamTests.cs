@@ -171,6 +171,31 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal(later, await second.TakeAsync());
     }
 
+    [Fact]
+    public async Task A_retained_message_that_is_held_back_does_not_come_back_after_its_topic_was_cleared()
+    {
+        var (topic, large, hello) = (UniqueName.Next("topic"), new string('x', 2000), new Hello { Login = ("late", "l") });
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var second = await ConnectAsync(server.Port, hello with { Id = topic, Version = 5 });
+        await first.PublishAsync($"{topic}/filler", large + large, retain: true);
+        await using var nats = await server.ConnectNatsAsync("late:l@");
+        var retained = await FindAsync(nats, "$MQTT_rmsgs");
+        await LimitAsync(retained, retained.Info.State.Bytes + 1000);
+
+        // Only the first of the two is tried again while the stream is full.
+        await second.SubscribeAsync(topic);
+        await first.SendAsync([.. first.EncodePublish($"{topic}/first", large, 1, id: 1, flags: 1), .. first.EncodePublish(topic, large, 1, id: 2, flags: 1)]);
+        await second.TakeAsync();
+        await second.UnsubscribeAsync(topic);
+        await second.PublishAsync(topic, "", retain: true);
+        await second.PublishAsync($"{topic}/brief", "ends after two seconds", retain: true, properties: [0x02, .. Four(2)]);
+        await Eventually.HoldsAsync(async () => (await nats.RequestAsync<string>($"$JS.API.DIRECT.GET.$MQTT_rmsgs.$MQTT.rmsgs.{topic}.brief")).Data is null);
+
+        await LimitAsync(retained, maxBytes: -1);
+        Assert.Equal((0, 0), (await first.ExpectAckAsync(PubAck, 1), await first.ExpectAckAsync(PubAck, 2)));
+        Assert.Null((await nats.RequestAsync<string>($"$JS.API.DIRECT.GET.$MQTT_rmsgs.$MQTT.rmsgs.{topic}")).Data);
+    }
+
     /// <summary>The full log stands for any reason why a move has begun and is not known to be done.</summary>
     [Fact]
     public async Task A_shared_message_of_qos_2_goes_to_the_member_that_began_to_move_it_and_with_qos_1_while_the_log_is_full()

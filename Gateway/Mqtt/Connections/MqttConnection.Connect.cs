@@ -20,6 +20,9 @@ internal sealed partial class MqttConnection
     /// <summary>The part of <c>max_payload</c> that a client is not offered, since its messages get a header.</summary>
     private const int HeaderRoomBytes = 64;
 
+    /// <summary>The same where the streams are at a hub, since ids and fences travel there as headers too.</summary>
+    private const int HeaderRoomAtHubBytes = 512;
+
     /// <summary>The key of the session, once this connection has asked for it.</summary>
     private string? _key;
 
@@ -166,7 +169,7 @@ internal sealed partial class MqttConnection
             return null;
         }
 
-        var subject = TopicNames.ToSubject(will.Topic) ?? throw new MqttException(ReasonCode.TopicNameInvalid, "the will's topic is empty, or has a wildcard");
+        var subject = TopicNames.ToSubject(will.Topic) ?? throw MqttException.Malformed("the will's topic is empty, or has a wildcard");
         var block = new ArrayBufferWriter<byte>();
         var properties = WriteHeaders(block, will.Qos, will.IsRetained, will.Properties, AllowedProperties.Will);
         if (FindMisfit(subject, block.WrittenCount + will.Payload.Length) is { } misfit)
@@ -197,7 +200,8 @@ internal sealed partial class MqttConnection
         var properties = new ArrayBufferWriter<byte>();
         properties.Write(Property.ReceiveMaximum, ReceiveMaximum);
         properties.Write(Property.TopicAliasMaximum, TopicAliasMaximum);
-        properties.Write(Property.MaximumPacketSize, (uint)Math.Max(HeaderRoomBytes, _maxPayloadBytes - HeaderRoomBytes));
+        var roomBytes = Options.Mqtt.Domain is null ? HeaderRoomBytes : HeaderRoomAtHubBytes;
+        properties.Write(Property.MaximumPacketSize, (uint)Math.Max(HeaderRoomBytes, _maxPayloadBytes - roomBytes));
         if (Options.Mqtt.RejectsQos2)
         {
             properties.Write(Property.MaximumQos, 1);

@@ -82,7 +82,7 @@ internal sealed partial class MqttConnection
         }
 
         var subject = FindSubject(packet.Topic, properties.Alias);
-        var (isOrdered, isBirth) = (packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject), IsBirth(subject));
+        var (isOrdered, isBirth) = (packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject) && _account!.Stores.Log.Stream.IsReachable, IsBirth(subject));
         headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
         if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
         {

@@ -24,7 +24,7 @@ internal sealed partial class MqttConnection
     /// <summary>Limit on all filters of a session together. They are stored in one message, which every server reads.</summary>
     private const int MaxSessionFilterBytes = 8 << 20;
 
-    private readonly SubscriptionTable _subscriptions = new();
+    private readonly SubscriptionTable _subscriptions = new(measures: client.Services.Options.Mqtt.Domain is not null);
     private bool _hasDroppedWithheld;
 
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
@@ -192,7 +192,8 @@ internal sealed partial class MqttConnection
                 return Refuse(record, ReasonCode.QuotaExceeded, $"the session's filters would have more than {MaxSessionFilterBytes} bytes");
             }
 
-            if (former is null && _subscriptions.StoredBytes + SessionStore.SizeOf(record) > _account!.Stores.Sessions.MaxSubscriptionBytes)
+            if (former is null && _subscriptions.StoredBytes is { } stored
+                && stored + SessionStore.SizeOf(record) > _account!.Stores.Sessions.MaxSubscriptionBytes)
             {
                 CountLimit("mqtt.session_bytes");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session's subscriptions would take more than three quarters of max_payload");

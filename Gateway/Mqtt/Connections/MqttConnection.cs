@@ -192,7 +192,10 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         }
 
         var code = _reason >= 0 ? (ReasonCode)_reason : ReasonOf(reason);
-        var last = !_isAccepted ? (_isAnswerable ? PacketWriter.ConnAck(_isVersion5, code) : []) : _isVersion5 ? PacketWriter.Disconnect(code) : [];
+
+        // As with Mosquitto, a malformed CONNECT gets no answer.
+        var last = _isAccepted ? (_isVersion5 ? PacketWriter.Disconnect(code) : [])
+            : _isAnswerable && code != ReasonCode.MalformedPacket ? PacketWriter.ConnAck(_isVersion5, code) : [];
         if (code != ReasonCode.Success && last.Length <= (_connect?.MaximumPacketSize ?? uint.MaxValue))
         {
             Connection.Send(last);

@@ -81,7 +81,7 @@ internal static class PacketWriter
 
     /// <summary>The last packet to a client of version 5. Only a CONNACK may say that the server is unavailable.</summary>
     public static byte[] Disconnect(ReasonCode reason) =>
-        Packet(PacketKind.Disconnect, [(byte)(reason == ReasonCode.ServerUnavailable ? ReasonCode.ServerBusy : reason), 0]);
+        Packet(PacketKind.Disconnect, [(byte)(reason == ReasonCode.ServerUnavailable ? ReasonCode.ServerBusy : reason)]);
 
     /// <summary>Writes a property that is a number, in the size that its kind has.</summary>
     public static void Write(this IBufferWriter<byte> target, Property kind, uint number)

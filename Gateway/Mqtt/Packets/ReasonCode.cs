@@ -35,8 +35,8 @@ internal sealed class MqttException(ReasonCode reason, string message) : Excepti
 {
     public ReasonCode Reason => reason;
 
-    /// <summary>Whether a stream has refused a message for lack of room, so that it is surely not stored.</summary>
-    public bool IsStoreFull { get; init; }
+    /// <summary>Whether a stream has refused a message for lack of room or for its size, so that it is surely not stored.</summary>
+    public bool LacksRoom { get; init; }
 
     public static MqttException Malformed(string message) => new(ReasonCode.MalformedPacket, message);
 

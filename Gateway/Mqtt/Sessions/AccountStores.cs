@@ -28,10 +28,12 @@ internal sealed partial class AccountStores : IInternalSubscriber
     private const int MaxSizeDigits = 10;
 
     private readonly PublishBacklog _backlog;
+    private readonly StreamsAtHub? _hub;
 
     public AccountStores(Account account, MqttStreams streams, StreamServices services, StreamsAtHub? hub)
     {
         (Account, Streams, Time, _backlog, Publishers) = (account, streams, services.Time, services.Backlog, new InternalPublishers(account.Router));
+        _hub = hub;
         var (log, retained) = (Open(streams.Log), Open(streams.Retained));
         Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
         Log = new MessageLog(log);
@@ -127,6 +129,9 @@ internal sealed partial class AccountStores : IInternalSubscriber
 
         return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
     }
+
+    /// <summary>Throws if a stream at the hub is gone. The catalog tells of those of this cluster.</summary>
+    public Task CheckStreamsAsync() => _hub?.CheckAsync() ?? Task.CompletedTask;
 
     /// <summary>Draws a <see cref="SessionRecord.Epoch"/>; 0 while no fence can be set.</summary>
     public long NewEpoch() => Formats.AllKnowFences() && Retained.HasFences ? Chance.Random.NextInt64(1, long.MaxValue) : 0;

@@ -87,6 +87,7 @@ internal sealed partial class MqttAccount : IDisposable
             {
                 await PrepareAsync();
                 Shares.Tend();
+                await Stores.CheckStreamsAsync();
                 await Sweeper.SweepAsync();
                 await Shares.UpgradeAsync();
                 if (_api is not null)

@@ -190,7 +190,7 @@ internal sealed partial class Session
             member.Complete(message.Sequence);
             return null;
         }
-        catch (MqttException exception) when (exception.IsStoreFull)
+        catch (MqttException exception) when (exception.LacksRoom)
         {
             // QoS 1 needs no copy. Otherwise a log that is full of the messages of a shared subscription could never be emptied.
             return waiting with { Qos = Math.Min(waiting.Qos, (byte)1) };

@@ -7,7 +7,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// The subscriptions of a connection by their filters. It keeps its sums and notes its changes, so that a SUBSCRIBE need not go through all the others.
 /// On the client's read loop.
 /// </summary>
-internal sealed class SubscriptionTable
+/// <param name="measures">Whether the size of the record has a limit, for which each subscription is serialized once more.</param>
+internal sealed class SubscriptionTable(bool measures = false)
 {
     private readonly Dictionary<string, SessionSubscription> _all = new(StringComparer.Ordinal);
 
@@ -27,8 +28,8 @@ internal sealed class SubscriptionTable
     /// <summary>The bytes of all filters together.</summary>
     public int Bytes { get; private set; }
 
-    /// <summary>The bytes that all subscriptions take in the record.</summary>
-    public int StoredBytes { get; private set; }
+    /// <summary>The bytes that all subscriptions take in the record; null unless the table measures them.</summary>
+    public int? StoredBytes { get; private set; } = measures ? 0 : null;
 
     public bool HasNoLocal => _noLocalCount > 0;
 
@@ -76,7 +77,7 @@ internal sealed class SubscriptionTable
         _changes.Add((subscription, sign > 0));
         Levels += sign * (record.Filter.AsSpan().Count('/') + 1);
         Bytes += sign * Encoding.UTF8.GetByteCount(record.Filter);
-        StoredBytes += sign * SessionStore.SizeOf(record);
+        StoredBytes = StoredBytes is { } stored ? stored + (sign * SessionStore.SizeOf(record)) : null;
         _noLocalCount += record.NoLocal ? sign : 0;
         foreach (var pattern in subscription.LogPatterns)
         {

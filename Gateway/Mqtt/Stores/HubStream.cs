@@ -1,10 +1,12 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -16,29 +18,28 @@ namespace Bayou.Gateway.Mqtt.Stores;
 
 /// <summary>
 /// A stream of a leaf without JetStream, which lies at its hub and is reached as a client would reach it. Each subject is stored behind a prefix that the
-/// stream captures. A refused message cannot be held back, so its client is disconnected and sends it again.
+/// stream captures.
 /// </summary>
 /// <param name="settings">The name of the stream, its creation time, and as its only subject the prefix with a wildcard.</param>
 /// <param name="hub">The way to the hub.</param>
 /// <param name="maxPayloadBytes">The size of the largest message that may be sent there.</param>
 /// <param name="services">The clock, and the count of refusals.</param>
-internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings)
+internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings), IPublishTarget
 {
-    private const string TooLarge = "the message with its headers is larger than max_payload";
     private const int PageLength = 512;
-    private const int PageBytes = 1 << 20;
+    private const int PageBytes = 512 << 10;
 
     /// <summary>Room for all that a scan says besides its filters.</summary>
     private const int ScanRoomBytes = 128;
-
-    /// <summary>Limit on the bytes of unanswered messages. A leaf connection with much more waiting would be closed as slow.</summary>
-    private const int MaxOpenBytes = 16 << 20;
 
     private static readonly string[] HubHeaders =
         ["Nats-Msg-Id:", "Nats-Stream:", "Nats-Subject:", "Nats-Sequence:", "Nats-Time-Stamp:", "Nats-Num-Pending:", "Nats-Last-Sequence:"];
 
     private readonly string _prefix = settings.Subjects[0][..^1];
-    private long _openBytes;
+
+    /// <summary>Completes when a sender has been told of its last message. Its refusals must be noted in the order of its messages.</summary>
+    private readonly ConditionalWeakTable<RefusalNotes, Task> _answered = [];
+
     private ulong _knownEnd;
 
     /// <summary>Whether the hub has deleted the stream, or replaced it by another or by an older copy.</summary>
@@ -49,6 +50,8 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     public override int MaxMessageBytes => maxPayloadBytes;
 
+    public override bool IsReachable => hub.Reaches(Encoding.UTF8.GetBytes(_prefix + "any"));
+
     /// <summary>The log is read this often without a notice, since one may be lost.</summary>
     private TimeSpan PollInterval => CallTimes.Of(services.Time).JobPause * 3;
 
@@ -56,13 +59,36 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     public static long CreatedOf(JsonNode info) => UnixTime.ToNanoseconds((DateTimeOffset)info["created"]!);
 
-    public override bool HasRefused(RefusedPublish refused) => false;
+    public override bool HasRefused(RefusedPublish refused) => refused.Channel == this;
 
     public override void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
     {
         sender.OnPublishIssued(cost: 0);
-        var storing = StoreAsync(message.Subject.ToArray(), message.Headers.ToArray(), message.Payload.ToArray(), message.MessageId.ToArray());
-        _ = AnswerAsync(sender, sender.Refusals?.Ticket ?? RefusalNotes.NoTicket, storing);
+        TryAdd(sender, message, ackInbox: []);
+    }
+
+    public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    {
+        var notes = sender.Refusals;
+        var storing = notes?.IsHeldBack(this) == true
+            ? RefuseAsync(new(Place: 0, PublishRefusal.None))
+            : SendAsync(message.Subject, message.Headers, message.Payload, message.MessageId, sender);
+        if (notes is null)
+        {
+            _ = AnswerAsync(sender, storing, RefusalNotes.NoTicket, held: null, Task.CompletedTask);
+        }
+        else
+        {
+            var former = _answered.TryGetValue(notes, out var last) ? last : Task.CompletedTask;
+            _answered.AddOrUpdate(notes, AnswerAsync(sender, storing, notes.Ticket, message.Hold(), former));
+        }
+
+        return true;
+    }
+
+    void IPublishTarget.SendSoon()
+    {
+        // Each message leaves as it is added.
     }
 
     public override async ValueTask<StoredMessage?> ReadAsync(MessageQuery query)
@@ -70,8 +96,8 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         var request = query.Sequence == 0 ? new JsonObject { ["last_by_subj"] = _prefix + query.Subject }
             : query.Subject is null ? new JsonObject { ["seq"] = query.Sequence }
             : new JsonObject { ["seq"] = query.Sequence, ["next_by_subj"] = _prefix + query.Subject };
-        var answer = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request);
-        return !HeaderBlock.HasStatus(answer.Headers) ? Open(answer) : HasStatus(answer, "404"u8) ? null : throw Unreadable();
+        var answer = await hub.ReadAsync(Settings.Name, request);
+        return !HeaderBlock.HasStatus(answer.Headers) ? Open(answer) : HasStatus(answer, "404"u8) ? null : throw Unreadable(answer);
     }
 
     /// <summary>Filters that are too long for one request take several. Their pages may overlap, so the pending count is then that of the largest.</summary>
@@ -115,18 +141,29 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     {
         var (knownEnd, subjects) = (Volatile.Read(ref _knownEnd), new SortedDictionary<string, long>(StringComparer.Ordinal));
         JsonNode info;
-        int offset;
-        do
+        for (var offset = 0; ;)
         {
-            offset = subjects.Count;
             var request = question.SubjectFilter is { } filter ? new JsonObject { ["subjects_filter"] = _prefix + filter, ["offset"] = offset } : [];
             info = await AskAsync("INFO", request);
-            foreach (var (subject, count) in info["state"]!["subjects"]?.AsObject() ?? [])
+            var (page, knownCount) = (info["state"]!["subjects"]?.AsObject() ?? [], subjects.Count);
+            foreach (var (subject, count) in page)
             {
                 subjects[subject[_prefix.Length..]] = (long)count!;
             }
+
+            // A subject that goes moves the later ones forward. So the pages overlap by a tenth, and one without a known subject may have left some out.
+            if (offset > 0 && subjects.Count == knownCount + page.Count)
+            {
+                throw hub.Failure($"has changed {Settings.Name} too much while its subjects were listed");
+            }
+
+            if (page.Count < 2 || !(offset + page.Count < (int?)info["total"]))
+            {
+                break;
+            }
+
+            offset += page.Count * 9 / 10;
         }
-        while (subjects.Count > offset && subjects.Count < (int?)info["total"]);
 
         var (state, found) = (info["state"]!, subjects.Where(one => string.CompareOrdinal(one.Key, question.Behind) > 0).ToList());
         Volatile.Write(ref _knownEnd, (ulong)state["last_seq"]!);
@@ -144,52 +181,53 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     public override Task PurgeAsync(StreamPurge purge) => AskAsync("PURGE", new() { ["filter"] = _prefix + (purge.Subject ?? ">"), ["seq"] = purge.Before });
 
-    protected override async Task<(ulong Sequence, PublishVerdict? Verdict)> StoreAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id)
-    {
-        const string Other = "Nats-Expected-Last-Subject-Sequence-Subject";
-        var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
-        headers = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
-        var bytes = headers.Length + payload.Length;
-        try
-        {
-            if (Interlocked.Add(ref _openBytes, bytes) - bytes > MaxOpenBytes || bytes > maxPayloadBytes)
-            {
-                return (0, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: bytes > maxPayloadBytes ? TooLarge : PublishBacklog.IsFull));
-            }
+    protected override Task<(ulong Sequence, PublishVerdict? Verdict)> StoreAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id) =>
+        SendAsync(subject, headers, payload, id, sender: null);
 
-            var ack = await hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], headers, payload);
-            if (ack["error"] is { } error)
-            {
-                return (0, VerdictOf(error));
-            }
-
-            if (IsFollowed)
-            {
-                hub.Notify();
-            }
-
-            return (string?)ack["stream"] == Settings.Name ? ((ulong)ack["seq"]!, null) : throw hub.Failure($"has not answered for {Settings.Name}");
-        }
-        finally
-        {
-            Interlocked.Add(ref _openBytes, -bytes);
-        }
-    }
+    private static Task<(ulong Sequence, PublishVerdict? Verdict)> RefuseAsync(PublishVerdict verdict) => Task.FromResult((0UL, (PublishVerdict?)verdict));
 
     private static bool HasStatus(ReceivedMessage answer, ReadOnlySpan<byte> code) => answer.Headers.AsSpan("NATS/1.0 ".Length).StartsWith(code);
 
     private static ulong ReadNumber(ReceivedMessage answer, ReadOnlySpan<byte> header) =>
         ulong.TryParse(HeaderBlock.Find(answer.Headers, header), CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <summary>The reasons that make a difference here: a failed expectation, and a lack of room.</summary>
-    private static PublishVerdict VerdictOf(JsonNode error)
+    /// <summary>The reasons that make a difference here: a failed expectation, a size, and a lack of room. After any other the message may be stored.</summary>
+    private static PublishVerdict VerdictOf(JsonNode ack)
     {
-        var (code, text) = ((int?)error["err_code"], (string?)error["description"] ?? "");
-        var isFull = Array.Exists(
-            [PublishRefusal.TooManyMessages, PublishRefusal.TooManyBytes, PublishRefusal.AccountFull],
-            reason => PubAck.ErrorOf(new(Place: 0, reason)).Description == text);
+        var (code, text) = (ErrorCodeOf(ack), (string?)ack["error"]!["description"] ?? "");
+        PublishVerdict[] ofRoom = [Refusals.Read(text), new(Place: 0, PublishRefusal.TooManyMessages), new(Place: 0, PublishRefusal.TooManyBytes)];
         return code == ApiErrors.StreamWrongLastSequence(0).ErrorCode ? new(Place: 0, PublishRefusal.WrongLastSequence)
-            : new(Place: 0, isFull || code == ApiErrors.InsufficientResources.ErrorCode ? PublishRefusal.AccountFull : PublishRefusal.Other, Detail: text);
+            : code == ApiErrors.StreamHeaderExceedsMaximum.ErrorCode || code == ApiErrors.StreamMessageExceedsMaximum.ErrorCode ? TooLarge
+            : ofRoom.FirstOrDefault(verdict => RefusedPublish.LacksRoom(verdict) && PubAck.ErrorOf(verdict).Description == text, InDoubt(text));
+    }
+
+    private static PublishVerdict InDoubt(string reason) => new(Place: 0, PublishRefusal.Other, Detail: reason) { IsInDoubt = true };
+
+    private Task<(ulong Sequence, PublishVerdict? Verdict)> SendAsync(
+        ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> id, StreamingConnection? sender)
+    {
+        const string Other = "Nats-Expected-Last-Subject-Sequence-Subject";
+        var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
+        var sent = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
+        return sent.Length + payload.Length > maxPayloadBytes
+            ? RefuseAsync(TooLarge)
+            : ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
+    }
+
+    private async Task<(ulong Sequence, PublishVerdict? Verdict)> ReadAckAsync(Task<JsonNode> publishing)
+    {
+        var ack = await publishing;
+        if (ack["error"] is not null)
+        {
+            return (0, VerdictOf(ack));
+        }
+
+        if (IsFollowed)
+        {
+            hub.Notify();
+        }
+
+        return (string?)ack["stream"] == Settings.Name ? ((ulong)ack["seq"]!, null) : throw hub.Failure($"has not answered for {Settings.Name}");
     }
 
     private List<JsonArray> Divide(string[] filters)
@@ -221,7 +259,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
             ["max_bytes"] = PageBytes,
         };
         List<ReceivedMessage> answers = [];
-        var end = await hub.RequestAsync($"DIRECT.GET.{Settings.Name}", request, answer =>
+        var end = await hub.ReadAsync(Settings.Name, request, answer =>
         {
             answers.Add(answer);
             return HeaderBlock.HasStatus(answer.Headers);
@@ -236,19 +274,26 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         var named = answers.Select(static answer => ReadNumber(answer, "Nats-Last-Sequence"u8));
         return HasStatus(end, "204"u8) && named.SequenceEqual(messages.Select(static message => message.Sequence).Prepend(0UL))
             ? new ScanPage(messages, ReadNumber(end, "Nats-Num-Pending"u8))
-            : throw Unreadable();
+            : throw Unreadable(end);
     }
 
-    private async Task AnswerAsync(StreamingConnection sender, int ticket, Task<(ulong Sequence, PublishVerdict? Verdict)> storing)
+    private async Task AnswerAsync(
+        StreamingConnection sender, Task<(ulong Sequence, PublishVerdict? Verdict)> storing, int ticket, HeldRecord? held, Task former)
     {
+        await former;
         await ((Task)storing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var refusal = storing.Exception is { } failure
-            ? new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: failure.GetBaseException().Message) { IsInDoubt = true }
-            : (await storing).Verdict;
-        if (refusal is { } verdict)
+        if ((storing.Exception is { } failure ? InDoubt(failure.GetBaseException().Message) : (await storing).Verdict) is { } verdict)
         {
-            services.Backlog.CountRefused(new ChannelName(Settings.Name), 1, PubAck.ErrorOf(verdict).Description);
-            sender.Refusals?.Add(new(ticket, verdict) { IsFinal = verdict is { Reason: PublishRefusal.WrongLastSequence } or { Detail: TooLarge } });
+            if (verdict.Reason != PublishRefusal.None && sender.Refusals is not { IsRepeating: true })
+            {
+                services.Backlog.CountRefused(new ChannelName(Settings.Name), 1, PubAck.ErrorOf(verdict).Description);
+            }
+
+            sender.Refusals?.Add(new(ticket, verdict, this, held) { IsFinal = verdict.Reason == PublishRefusal.WrongLastSequence || verdict == TooLarge });
+        }
+        else
+        {
+            sender.Refusals?.NoteStored(this, held!.Message.Subject);
         }
 
         sender.OnPublishesCompleted(1);
@@ -272,5 +317,6 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         };
     }
 
-    private MqttException Unreadable() => hub.Failure($"cannot read {Settings.Name}; its server must be Bayou 0.5.0 or later");
+    private MqttException Unreadable(ReceivedMessage end) =>
+        hub.Failure($"cannot read {Settings.Name}{(HasStatus(end, "408"u8) ? "; its server must be Bayou 0.5.0 or later" : " now")}");
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
@@ -62,11 +61,7 @@ internal sealed class LocalStream : MqttStream, IPubAckWriter
         }
     }
 
-    public override StoredMessage Open(HeldRecord held)
-    {
-        var message = held.Message;
-        return _stored.Open(new(0, 0, Encoding.UTF8.GetString(message.Subject), message.Headers.ToArray(), message.Payload.ToArray(), message.IsEncrypted));
-    }
+    public override StoredMessage Open(HeldRecord held) => _stored.Open(base.Open(held));
 
     public override async ValueTask<StoredMessage?> ReadAsync(MessageQuery query) =>
         (await _services.Channels.ReadAsync(_channel, query) ?? throw Gone()) is { Sequence: > 0 } found ? _stored.Open(found) : null;

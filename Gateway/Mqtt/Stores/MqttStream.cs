@@ -1,3 +1,4 @@
+using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
@@ -16,7 +17,13 @@ internal sealed record StreamServices(
 /// <summary>An ordinary stream in which MQTT keeps something, in this cluster or at a hub. Any thread.</summary>
 internal abstract class MqttStream(StreamSettings settings)
 {
+    /// <summary>The verdict on a message that can never be stored at a hub.</summary>
+    protected static readonly PublishVerdict TooLarge = new(Place: 0, PublishRefusal.Other, Detail: "the message or its headers are too large for the hub");
+
     public StreamSettings Settings => settings;
+
+    /// <summary>False while it is known that a message would not get there.</summary>
+    public virtual bool IsReachable => true;
 
     /// <summary>Limit on the headers and the payload of a message together.</summary>
     public virtual int MaxMessageBytes => int.MaxValue;
@@ -28,7 +35,11 @@ internal abstract class MqttStream(StreamSettings settings)
     public abstract bool HasRefused(RefusedPublish refused);
 
     /// <summary>The message of such a refusal, in plain text.</summary>
-    public virtual StoredMessage Open(HeldRecord held) => throw new NotSupportedException();
+    public virtual StoredMessage Open(HeldRecord held)
+    {
+        var message = held.Message;
+        return new(0, 0, Encoding.UTF8.GetString(message.Subject), message.Headers.ToArray(), message.Payload.ToArray(), message.IsEncrypted);
+    }
 
     /// <summary>
     /// Sends a message on its way. The sender counts it, and notes a refusal. A client's message is added on its read loop, and leaves with
@@ -46,7 +57,7 @@ internal abstract class MqttStream(StreamSettings settings)
             (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
             (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}")
             {
-                IsStoreFull = RefusedPublish.LacksRoom(verdict),
+                LacksRoom = RefusedPublish.LacksRoom(verdict) || verdict == TooLarge,
             },
         };
 

@@ -13,6 +13,12 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     /// <summary>How long the log recognises the repetition of a QoS 2 message that was stored just before a crash.</summary>
     public static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
 
+    /// <summary>The settings with which they are created, here or at a hub, besides name, subject and replicas.</summary>
+    public static (JsonObject Sessions, JsonObject Log, JsonObject Retained) NewConfigs(TimeSpan window) => (
+        new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true },
+        new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick },
+        new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true });
+
     /// <summary>The streams, if this server knows them all and none is still being restored.</summary>
     public static MqttStreams? Find(JetStreamApi api) =>
         api.Streams.Account is var account && account.FindInCatalog(MqttLog) is { } log && account.FindInCatalog(MqttSessions) is { } sessions
@@ -38,10 +44,11 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
 
         replicas = OwnStreams.ReplicasFor(replicas, api.Streams.Account.ServerCount);
         var window = api.Streams.Limits.DuplicateWindow is { Ticks: > 0 } limit && limit < DuplicateWindow ? limit : DuplicateWindow;
+        var configs = NewConfigs(window);
         var streams = await Task.WhenAll(
-            CreateAsync(MqttSessions, MqttSessionsSubject, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
-            CreateAsync(MqttLog, "$MQTT.log", new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick }),
-            CreateAsync(MqttRetained, "$MQTT.rmsgs.>", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true }));
+            CreateAsync(MqttSessions, MqttSessionsSubject, configs.Sessions),
+            CreateAsync(MqttLog, "$MQTT.log", configs.Log),
+            CreateAsync(MqttRetained, "$MQTT.rmsgs.>", configs.Retained));
         return new(streams[0], streams[1], streams[2]);
 
         async Task<StreamSettings> CreateAsync(string name, string subject, JsonObject config)

@@ -24,6 +24,9 @@ internal sealed class RetainedMessages(MqttStream stream)
     private const string Prefix = "$MQTT.rmsgs.";
     private const int PageLength = 256;
 
+    /// <summary>How long the empty message that has cleared a topic stays. It shows an older value that is held back that it is outdated.</summary>
+    private const uint ClearedSeconds = 600;
+
     /// <summary>A server that stands still for longer than this can store an old retained message when it wakes.</summary>
     private const string FenceHeaders = "NATS/1.0\r\nNats-TTL: 86400\r\n\r\n";
 
@@ -53,7 +56,7 @@ internal sealed class RetainedMessages(MqttStream stream)
         {
             await stream.WriteAsync(Encoding.ASCII.GetBytes(FenceSubjectOf(epoch)), Encoding.ASCII.GetBytes(FenceHeaders), payload: []);
         }
-        catch (MqttException exception) when (exception.IsStoreFull)
+        catch (MqttException exception) when (exception.LacksRoom)
         {
             // A full stream of retained messages must not lock a device out. It goes on without the fence.
         }
@@ -110,7 +113,7 @@ internal sealed class RetainedMessages(MqttStream stream)
     {
         var headers = MqttHeaders.ToStored(message.Headers, replyTo: []);
         headers = fence.Length == 0 ? headers : HeaderBlock.Rewrite(headers, fence);
-        var life = message.Payload.IsEmpty ? 0 : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry);
+        var life = message.Payload.IsEmpty ? ClearedSeconds : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry);
         if (life is { } seconds && stream.Settings.AllowsTtl)
         {
             headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(1, seconds)}\r\n"));

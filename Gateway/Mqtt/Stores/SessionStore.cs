@@ -40,7 +40,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <summary>The time of the records.</summary>
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Limit on the stored subscriptions of a session. The rest of a message is left for its will and its deliveries.</summary>
+    /// <summary>Limit on the stored subscriptions of a session at a hub. The rest of a message is left for its will and its deliveries.</summary>
     public int MaxSubscriptionBytes => stream.MaxMessageBytes / 4 * 3;
 
     /// <summary>The bytes that a subscription takes in a record.</summary>

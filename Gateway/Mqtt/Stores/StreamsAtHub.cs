@@ -16,7 +16,11 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
 {
     private const int UsualReplicas = 3;
 
-    private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, PrefixOf(NameOf(settings)), services.Time);
+    private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, PrefixOf(NameOf(settings)), services.Time)
+    {
+        RoomBytes = settings.Options.MaxPendingBytes / 4,
+    };
+
     private readonly string _leaf = NameOf(settings);
     private volatile HubStream[] _streams = [];
     private volatile bool _hasAnswered;
@@ -39,11 +43,9 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
             return;
         }
 
+        var configs = MqttStreams.NewConfigs(MqttStreams.DuplicateWindow);
         var found = await Task.WhenAll(
-            FindAsync("sessions", creates, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
-            FindAsync("log", creates, new() { ["duplicate_window"] = MqttStreams.DuplicateWindow.Ticks * TimeSpan.NanosecondsPerTick }),
-            FindAsync("rmsgs", creates, new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }));
-
+            FindAsync("sessions", creates, configs.Sessions), FindAsync("log", creates, configs.Log), FindAsync("rmsgs", creates, configs.Retained));
         if (found[0] is { } sessions)
         {
             // A server that does not know the filters of a scan refuses this one, which selects by nothing else.
@@ -58,11 +60,20 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
         }
     }
 
+    /// <summary>Finds out whether the hub has deleted or replaced the sessions or the retained messages. Each sweep inspects the log anyway.</summary>
+    /// <exception cref="Packets.MqttException">It has, or it does not answer.</exception>
+    public Task CheckAsync() => Task.WhenAll(_streams.Where(static one => !one.IsFollowed).Select(static one => one.InspectAsync(new StreamQuestion())));
+
     public void Dispose() => _hub.Dispose();
 
     private static string NameOf(CurrentSettings settings) => Uri.EscapeDataString(settings.Options.MqttSite!).Replace(".", "%2E", StringComparison.Ordinal);
 
     private static string PrefixOf(string leaf) => $"{Encoding.ASCII.GetString(SubjectRules.MqttAtHubPrefix)}{leaf}.";
+
+    /// <summary>Leaves a refused setting to the hub, which may be no cluster, or may limit the duplicate window; false if there is none.</summary>
+    private static bool TryAskForLess(JsonObject config, int? refusal, bool mayHaveOneReplica) =>
+        (refusal == ApiErrors.StreamReplicasNotSupported.ErrorCode && mayHaveOneReplica && config.Remove("num_replicas"))
+        || (refusal == ApiErrors.StreamInvalidConfig("").ErrorCode && config.Remove("duplicate_window"));
 
     private async Task<HubStream?> FindAsync(string kind, bool creates, JsonObject config)
     {
@@ -78,12 +89,11 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
             var replicas = settings.Options.Mqtt.StreamReplicas;
             (config["name"], config["subjects"], config["allow_direct"]) = (name, new JsonArray(JsonValue.Create(subject)), true);
             config["num_replicas"] = replicas > 0 ? replicas : UsualReplicas;
-            info = await _hub.AskAsync($"STREAM.CREATE.{name}", config);
-            if (replicas == 0 && HubStream.ErrorCodeOf(info) == ApiErrors.StreamReplicasNotSupported.ErrorCode)
+            do
             {
-                config["num_replicas"] = 1;
                 info = await _hub.AskAsync($"STREAM.CREATE.{name}", config);
             }
+            while (TryAskForLess(config, HubStream.ErrorCodeOf(info), mayHaveOneReplica: replicas == 0));
         }
 
         if (info["error"] is { } error)

@@ -185,14 +185,19 @@ internal static class ServerConfiguration
             return options with { Gateway = gateway with { Mqtt = gateway.Mqtt with { Domain = null } } };
         }
 
-        if (gateway is { Mqtt.Port: null } or { JetStream.IsEnabled: true } or { Mqtt.Domain: not null, MqttSite: not null, Uplink.IsUsed: false })
+        var warning = gateway switch
+        {
+            { Mqtt.Port: null } or { JetStream.IsEnabled: true } => null,
+            { Mqtt.Domain: null } => "mqtt has no effect without jetstream, in whose streams sessions and messages are kept",
+            { MqttSite: null } => "mqtt has no effect: js_domain needs server_name, or in a cluster its name, to name the streams at the hub",
+            _ => JetStreamSchema.IsDomain(gateway.Mqtt.Domain) ? null : "mqtt has no effect: js_domain must be a name without spaces, '.', '*' and '>'",
+        };
+        if (warning is null)
         {
             return options;
         }
 
-        report.AddWarning(report.LocationOf("mqtt"), gateway.Mqtt.Domain is null
-            ? "mqtt has no effect without jetstream, in whose streams sessions and messages are kept"
-            : "mqtt has no effect: js_domain needs server_name, or in a cluster its name, to name the streams at the hub");
+        report.AddWarning(report.LocationOf("mqtt"), warning);
         return options with { Gateway = options.Gateway with { Mqtt = new() } };
     }
 

@@ -59,13 +59,13 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         var (near, far) = isAtShop ? (shop, centre) : (centre, shop);
         await FillAsync(near, stream, "near");
         await FillAsync(far, stream, "far");
-        await PullAsync(far, stream);
+        var job = await PullAsync(far, stream);
         await Site.SettleAsync(near, far);
 
         await near.RequestAsync((await PullAsync(near, stream)).ReplyTo, "+ACK"u8);
         near.Publish($"$JS.ACK.{stream}.worker.1.1.1.1.0", "+ACK"u8);
         await Site.SettleAsync(near, far);
-        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+        await AwaitEarlierAcksAsync(far, job);
 
         Assert.Equal((0, 1), (await CountPendingAsync(near, stream), await CountPendingAsync(far, stream)));
     }
@@ -83,8 +83,8 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         await client.RoundTripAsync();
 
         Assert.StartsWith("$JS.ACK.centre.", job.ReplyTo, StringComparison.Ordinal);
-        await Task.Delay(counts ? TimeSpan.Zero : Timeouts.Silence, TestContext.Current.CancellationToken);
-        await Site.UntilAsync(async () => await CountPendingAsync(owner, stream) == (counts ? 0 : 1));
+        await AwaitEarlierAcksAsync(owner, job);
+        Assert.Equal(counts ? 0 : 1, await CountPendingAsync(owner, stream));
     }
 
     [Fact]
@@ -128,12 +128,12 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         var (near, far) = (await shops[0].ConnectAsync(), await shops[1].ConnectAsync());
         await FillAsync(near, "JOBS", "near");
         await FillAsync(far, "JOBS", "far");
-        await PullAsync(far, "JOBS");
+        var job = await PullAsync(far, "JOBS");
         await Site.SettleAsync(near, far);
 
         Assert.False((await near.RequestAsync((await PullAsync(near, "JOBS")).ReplyTo, "+ACK"u8)).IsNoResponders);
         await Site.SettleAsync(near, far);
-        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+        await AwaitEarlierAcksAsync(far, job);
 
         Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
     }
@@ -158,7 +158,7 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         await Task.WhenAll(near.RequestAsync("TRIPS", "near"u8), far.RequestAsync("TRIPS", "far"u8));
         Assert.False((await near.RequestAsync((await PullAsync(near, "JOBS")).ReplyTo, "+ACK"u8)).IsNoResponders);
         await Site.SettleAsync(near, far);
-        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
+        await AwaitEarlierAcksAsync(far, job);
 
         Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
         await Site.UntilAsync(async () => (await centre.AskJetStreamAsync("STREAM.INFO.TRIPS")).GetProperty("state").GetProperty("messages").GetInt32() == 2);
@@ -188,6 +188,10 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         worker.Publish($"{api}.CONSUMER.MSG.NEXT.{stream}.worker", "1"u8, inbox.Subject);
         return inbox.NextAsync();
     }
+
+    /// <summary>A server passes on the acks for a consumer in their order, so the answer to one that changes nothing comes behind all before it.</summary>
+    private static async Task AwaitEarlierAcksAsync(NatsConnection owner, NatsMessage job) =>
+        Assert.False((await owner.RequestAsync(job.ReplyTo, "+WPI"u8)).IsNoResponders);
 
     private static async Task<int> CountPendingAsync(NatsConnection owner, string stream) =>
         (await owner.AskJetStreamAsync($"CONSUMER.INFO.{stream}.worker")).GetProperty("num_ack_pending").GetInt32();

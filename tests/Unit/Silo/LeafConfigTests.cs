@@ -27,6 +27,11 @@ public sealed class LeafConfigTests
     [InlineData("default_js_domain { SHOP: centre }", "default_js_domain names \"SHOP\"")]
     public void WhatCannotWork_IsAnError(string text, string expected) => Assert.Contains(expected, LoadText(text).ErrorOutput, StringComparison.Ordinal);
 
+    [Fact]
+    public void MqttWithADomainThatIsNoName_IsTurnedOffWithAWarning() => Assert.Contains(
+        LoadText("server_name: shop, mqtt { port: 1883, js_domain: 'my own hub' }").Warnings,
+        static warning => warning.Contains("js_domain must be a name without spaces", StringComparison.Ordinal));
+
     [Theory]
     [InlineData("", "enable jetstream in the account \"SHOP\"")]
     [InlineData("jetstream { max_file: 1000 }", "forward needs a max_bytes of at most 1000")]

@@ -4,7 +4,7 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Mqtt;
 
 /// <summary>Devices of all kinds that send each other states and commands, change their subscriptions, and start clean. One may be at another site.</summary>
-public sealed class MqttDevicesWorkload(World world) : MqttWorkload(world)
+public class MqttDevicesWorkload(World world) : MqttWorkload(world)
 {
     private readonly List<string> _commands = [];
     private readonly Dictionary<Device, string> _states = [];

@@ -20,7 +20,7 @@ public abstract class MqttWorkload(World world) : Workload(world)
 
     public override void Configure()
     {
-        var home = Random.Chance(0.6) ? World.Sites.MaxBy(static site => site.Processes.Count)! : Random.Pick(World.Sites);
+        var home = DrawHome();
         Fleet = new Fleet(this, home, Random.Pick(World.Accounts));
         MqttSite.TurnOn(this, Fleet.Site);
         Tell($"has its devices at {Fleet.Site} in {Fleet.Account}");
@@ -40,7 +40,10 @@ public abstract class MqttWorkload(World world) : Workload(world)
             throw new StuckException("mqtt device: cannot connect to a new site", $"{Fleet.Devices.Find(static device => !device.IsReady)?.Line}");
         }
 
-        await MqttSite.CheckReplicasAsync(Fleet);
+        if (Fleet.Site.Settings.ContainsKey("jetstream"))
+        {
+            await MqttSite.CheckReplicasAsync(Fleet);
+        }
     }
 
     public override async Task RunAsync()
@@ -75,6 +78,9 @@ public abstract class MqttWorkload(World world) : Workload(world)
             await Fleet.Retained.AuditAsync(backup);
         }
     }
+
+    /// <summary>Draws the site of most of the devices.</summary>
+    protected virtual Site DrawHome() => Random.Chance(0.6) ? World.Sites.MaxBy(static site => site.Processes.Count)! : Random.Pick(World.Sites);
 
     protected abstract void AddDevices();
 

@@ -27,7 +27,7 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>The encryption keys that a new one has replaced or is replacing, oldest first.</summary>
     public List<string> FormerKeys { get; } = [];
 
-    public Troubles Troubles { get; } = new();
+    public Troubles Troubles { get; init; } = new();
 
     /// <summary>The times in which a line to another site was faulty or turned off.</summary>
     public Troubles LineTroubles { get; } = new();

@@ -126,12 +126,14 @@ internal static class JetStreamSchema
             : null,
     };
 
+    public static bool IsDomain(string name) => !name.AsSpan().ContainsAny(NotInDomains);
+
     private static JetStreamOptions SetDirectory(JetStreamOptions options, string value) => options with { StoreDirectory = value.Length == 0 ? null : value };
 
     private static JetStreamOptions SetDomain(JetStreamOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var domain = (string)value;
-        if (domain.AsSpan().ContainsAny(NotInDomains))
+        if (!IsDomain(domain))
         {
             reader.Refuse(entry, "a name without spaces, '.', '*' and '>'");
         }

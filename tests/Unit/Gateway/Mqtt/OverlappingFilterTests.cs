@@ -31,6 +31,16 @@ public sealed class OverlappingFilterTests
         Assert.Equal([table.Find("+/7")!, table.Find("home/7")!], index.FindCandidates("home.7"u8).ToArray());
     }
 
+    [Fact]
+    public void Subscription_IsNotSerializedWhereItsSizeHasNoLimit()
+    {
+        var (table, subscription) = (new SubscriptionTable(), Subscription(new string('t', 4000), identifier: 1));
+        table.Set(Subscription("first", identifier: 1));
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        table.Set(subscription);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 2000);
+    }
+
     private static SessionSubscription Subscription(string filter, int identifier) =>
         new(new SubscriptionRecord { Filter = filter, Qos = 1, Identifier = identifier }, TopicFilter.Parse(filter)!);
 

@@ -15,6 +15,9 @@ public sealed class PacketWriterTests
         Enum.GetValues<ReasonCode>().Except([.. OfRequests, ReasonCode.ReceiveMaximumExceeded, ReasonCode.TopicAliasInvalid]),
         static reason => Assert.True(PacketWriter.ConnAck(isVersion5: true, reason)[3] is (>= 0x80 and <= 0x8A) or 0x8C or 0x90 or 0x95 or 0x97 or 0x9B));
 
+    [Fact]
+    public void Disconnect_EndsWithItsReason() => Assert.Equal([0xE0, 1, 0x8E], PacketWriter.Disconnect(ReasonCode.SessionTakenOver));
+
     /// <summary>v5 3.14.2-1.</summary>
     [Fact]
     public void AnyEndAfterTheAcceptance_HasAReasonThatDisconnectMayGive() => Assert.All(

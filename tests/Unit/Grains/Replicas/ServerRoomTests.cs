@@ -251,6 +251,19 @@ public sealed class ServerRoomTests
         return bytes;
     }
 
+    /// <summary>A leaf can say that any session is known.</summary>
+    [Fact]
+    public async Task FullServer_SavesTheSessionsOfALeaf_AndKnownOnesWithinALargerReserve()
+    {
+        const string Stream = "$MQTT_sessions_shop", Prefix = "$MQTT.at.shop.sessions.";
+        await using var cluster = await StartAsync(Stream, static stream => stream with { Subjects = [Prefix + ">"], MaxMessagesPerSubject = 1 });
+        cluster.Limits["s0"] = 1;
+        Assert.True(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 600_000, version: 0));
+        Assert.False(await IsStoredAsync(cluster, Stream, Prefix + "session.b", 600_000, version: 0));
+        Assert.True(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 600_000, version: 1));
+        Assert.False(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 4 << 20, version: 2));
+    }
+
     /// <summary>The others note a heartbeat's clock before its room, so it takes a second one to be sure.</summary>
     private static async Task LimitAsync(MemoryCluster cluster, MemoryCluster.Server limited, long bytes)
     {

@@ -1,0 +1,13 @@
+using Bayou.Records;
+
+namespace Bayou.Gateway.Channels;
+
+/// <summary>The way to one channel or stream, by which a sender with <see cref="RefusalNotes"/> sends a refused message again.</summary>
+public interface IPublishTarget
+{
+    /// <summary>Adds a publish that the sender has counted as issued; false if it is not taken.</summary>
+    bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox);
+
+    /// <summary>Has the added publishes sent.</summary>
+    void SendSoon();
+}

@@ -1,0 +1,173 @@
+using Bayou.TestKit;
+using NATS.Client.Core;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A hub and its leaf, with an account for each test.</summary>
+public sealed class HubWithEdge : IAsyncDisposable
+{
+    private static readonly string[] Names = ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd"];
+
+    public HubWithEdge()
+    {
+        var leafPort = FreePort.Find();
+        Hub = new Hub(leafPort) { More = AccountsWith(static name => name == "full" ? "jetstream { max_file: 200KB }" : "jetstream: enabled") };
+        Edge = new Edge(leafPort) { More = $"max_pending: 8MB\n{AccountsWith(static _ => "")}", Accounts = Names };
+    }
+
+    internal Hub Hub { get; }
+
+    internal Edge Edge { get; }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Edge.DisposeAsync();
+        await Hub.DisposeAsync();
+    }
+
+    internal async Task<Wire> ConnectAsync(string account, Hello hello)
+    {
+        await Hub.GetAsync();
+        return await Edge.ConnectAsync(hello with { Login = (account, account) });
+    }
+
+    internal async Task<NatsClient> ConnectToHubAsync(string account) =>
+        new(new NatsOpts { Url = $"nats://{account}:{account}@127.0.0.1:{(await Hub.GetAsync()).Port}", RequestTimeout = Timeouts.Long });
+
+    private static string AccountsWith(Func<string, string> more) =>
+        $"accounts {{\n{string.Concat(Names.Select(name => $"{name} {{ users: [ {{ user: {name}, password: {name} }} ]\n{more(name)} }}\n"))}}}";
+}
+
+/// <summary>The hub of a leaf without JetStream is full, is sent too much, or loses a stream.</summary>
+[Trait("Stage", "extended")]
+public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
+{
+    private const int MaxPayloadBytes = 1 << 20;
+
+    [Theory, InlineData("sessions"), InlineData("rmsgs")]
+    public async Task A_stream_that_is_deleted_at_the_hub_is_created_again(string kind)
+    {
+        using var idle = await pair.ConnectAsync(kind, new Hello());
+        await using var nats = await pair.ConnectToHubAsync(kind);
+        await nats.CreateJetStreamContext().DeleteStreamAsync($"$MQTT_{kind}_shop%2E1");
+        await idle.ExpectEndAsync();
+        using var next = await pair.ConnectAsync(kind, new Hello(5));
+        Assert.Equal(0, await next.PublishAsync("state", "on", retain: true));
+    }
+
+    [Fact]
+    public async Task A_packet_of_the_size_that_the_client_is_told_is_stored()
+    {
+        using var device = await pair.ConnectAsync("sizes", Hello.Lasting(5));
+        var told = device.ConnAck[^4..].Aggregate(0, static (number, part) => (number << 8) | part);
+        Assert.Equal(0, await device.PublishAsync("t", new string('x', told - 10), qos: 2, retain: true));
+    }
+
+    [Fact]
+    public async Task A_message_whose_headers_the_hub_never_takes_is_refused_and_its_connection_stays()
+    {
+        using var device = await pair.ConnectAsync("sizes", new Hello(5));
+        Assert.Equal(0x83, await device.PublishAsync("reading", "1", properties: [0x09, .. Binary(new byte[60_000])]));
+        Assert.Equal(0, await device.PublishAsync("reading", "2"));
+    }
+
+    [Fact]
+    public async Task A_shared_message_of_qos_2_whose_copy_is_too_large_is_sent_with_qos_1()
+    {
+        using var member = await pair.ConnectAsync("shares", Hello.Lasting());
+        await member.SubscribeAsync("$share/workers/jobs", 2);
+        using var publisher = await pair.ConnectAsync("shares", new Hello());
+        await publisher.PublishAsync("jobs", new string('x', MaxPayloadBytes - 64), qos: 2);
+        Assert.True(await member.ReceiveAsync() is { Qos: 1, Payload.Length: MaxPayloadBytes - 64 });
+    }
+
+    [Fact]
+    public async Task Devices_connect_to_a_full_hub_and_their_messages_and_wills_wait_for_room()
+    {
+        var (hello, payload) = (Hello.Lasting(), new string('x', 90_000));
+        using var first = await pair.ConnectAsync("full", hello);
+        await first.SubscribeAsync([("command", 1), ("state", 1)]);
+        await first.DisconnectAsync();
+        using var publisher = await pair.ConnectAsync("full", new Hello());
+        await publisher.SubscribeAsync("$MQTT/events/disconnected");
+        await publisher.PublishAsync("command", payload);
+        await publisher.PublishAsync("command", payload);
+        await using var nats = await pair.ConnectToHubAsync("full");
+        var jetStream = nats.CreateJetStreamContext();
+        await jetStream.CreateStreamAsync(new StreamConfig("REST", ["rest"]));
+        foreach (var size in (int[])[2000, 50, 1])
+        {
+            while ((await jetStream.PublishAsync("rest", new byte[size])).Error is null)
+            {
+                // Takes the last room.
+            }
+        }
+
+        (await pair.ConnectAsync("full", new Hello { WillTopic = "state", WillQos = 1 })).Dispose();
+        await publisher.TakeAsync();
+        await publisher.SendAsync([.. publisher.EncodePublish("command", "1" + payload, qos: 1, id: 1), .. publisher.EncodePublish("command", "2", 1, id: 2)]);
+        await publisher.PingAsync();
+
+        using var second = await pair.ConnectAsync("full", hello);
+        List<string> taken = [];
+        while (taken.Count < 5)
+        {
+            taken.Add((await second.TakeAsync()).TrimEnd('x'));
+        }
+
+        Assert.True(taken.Remove("gone"));
+        Assert.Equal(["", "", "1", "2"], taken);
+        Assert.Equal((0, 0), (await publisher.ExpectAckAsync(PubAck, 1), await publisher.ExpectAckAsync(PubAck, 2)));
+    }
+
+    /// <summary>The hub's acks wait behind all these copies, which are five times the leaf's <c>max_pending</c>.</summary>
+    [Fact]
+    public async Task A_burst_of_copies_from_the_hub_is_stored_whole()
+    {
+        const int Count = 400;
+        using var device = await pair.ConnectAsync("burst", Hello.Lasting());
+        await device.SubscribeAsync("update", 1);
+        await device.DisconnectAsync();
+        await using var nats = await pair.ConnectToHubAsync("burst");
+        var (edge, payload) = (await pair.Edge.GetAsync(), new byte[100_000]);
+        edge.Freeze();
+        try
+        {
+            for (var i = 0; i < Count; i++)
+            {
+                await nats.PublishAsync("$MQTT.msgs.update", payload, new NatsHeaders { ["Nmqtt-Pub"] = "1" });
+            }
+
+            await nats.PingAsync();
+        }
+        finally
+        {
+            edge.Thaw();
+        }
+
+        await Eventually.HoldsAsync(async () => (await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log_shop%2E1")).Info.State.Messages == Count);
+    }
+
+    [Fact]
+    public async Task Many_sessions_that_return_at_once_get_what_waits_for_them()
+    {
+        var hellos = Enumerable.Range(0, 200).Select(static _ => Hello.Lasting()).ToArray();
+        using var publisher = await pair.ConnectAsync("crowd", new Hello());
+        await Task.WhenAll(hellos.Select(async hello =>
+        {
+            using var device = await pair.ConnectAsync("crowd", hello);
+            await device.SubscribeAsync("update", 1);
+            await device.DisconnectAsync();
+        }));
+        await publisher.PublishAsync("update", new string('x', 1_000_000));
+        await Task.WhenAll(hellos.Select(async hello =>
+        {
+            using var device = await pair.ConnectAsync("crowd", hello);
+            await device.ExpectAsync(0x32);
+        }));
+    }
+}

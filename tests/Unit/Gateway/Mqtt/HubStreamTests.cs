@@ -1,0 +1,112 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Mqtt;
+
+/// <summary>A stream at a hub whose answers the test gives.</summary>
+public sealed class HubStreamTests : IDisposable
+{
+    private const string Prefix = "$MQTT.at.shop.log.";
+
+    private readonly SubjectRouter _router = new();
+    private readonly HubApi _hub;
+    private readonly HubStream _stream;
+
+    public HubStreamTests()
+    {
+        var time = new FakeTimeProvider();
+        _hub = new HubApi(new Account("A", _router, time), "hub", "$MQTT.at.shop.", time);
+        var services = new StreamServices(Grains: null!, Channels: null!, Backlog: null!, Encryption: null!, time, Logger: null!);
+        _stream = new HubStream(new StreamSettings { Name = "LOG", Subjects = [Prefix + ">"], Created = 0 }, _hub, 1 << 20, services);
+    }
+
+    /// <summary>The sweeper would cut the messages of a subject that is missing.</summary>
+    [Theory, InlineData(0), InlineData(1), InlineData(15)]
+    public async Task Subjects_AreListedWholeOrNotAtAll_IfSomeGoBetweenTwoPages(int removedCount)
+    {
+        var subjects = Enumerable.Range(100, 50).Select(static number => $"s{number}").ToList();
+        Answer("$JS.hub.API.>", request =>
+        {
+            var offset = (int)JsonNode.Parse(request)!["offset"]!;
+            var (page, total) = (string.Join(',', subjects.Skip(offset).Take(20).Select(static name => $"\"{Prefix}{name}\":1")), subjects.Count);
+            subjects.RemoveRange(0, offset == 0 ? removedCount : 0);
+            return $$"""
+                { "total": {{total}}, "created": "1970-01-01T00:00:00Z",
+                  "state": { "messages": 1, "bytes": 1, "first_seq": 1, "last_seq": 1, "subjects": { {{page}} } } }
+                """;
+        });
+
+        var listing = _stream.InspectAsync(new StreamQuestion(">"));
+        if (removedCount > 1)
+        {
+            await Assert.ThrowsAsync<MqttException>(() => listing);
+        }
+        else
+        {
+            Assert.Empty(subjects.Except((await listing).Subjects.Keys));
+        }
+    }
+
+    [Theory, InlineData(Refusals.AccountFull), InlineData(Refusals.ServerFull), InlineData(Refusals.DiskNearlyFull)]
+    public async Task EachLackOfRoom_IsKnownAsSuch(string refusal)
+    {
+        Answer(Prefix + ">", _ => Encoding.UTF8.GetString(new PubAck("LOG", "hub").Refuse(PubAck.ErrorOf(Refusals.Read(refusal)))));
+        Assert.True((await Assert.ThrowsAsync<MqttException>(() => _stream.WriteAsync("a"u8.ToArray(), [], []))).LacksRoom);
+    }
+
+    [Fact]
+    public void SubscriberOfEverything_IsNotTakenForTheHub()
+    {
+        Answer(">", static _ => null);
+        Assert.True(_stream.WriteAsync("a"u8.ToArray(), [], []).IsFaulted);
+    }
+
+    [Fact]
+    public async Task HubThatCannotServeNow_IsNotTakenForAnOldOne()
+    {
+        Answer("$JS.hub.API.>", static _ => "", "NATS/1.0 503\r\n\r\n");
+        Assert.DoesNotContain("0.5.0", (await Assert.ThrowsAsync<MqttException>(() => _stream.ScanAsync([], 0, 1))).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void End_BeginsNoSubscription()
+    {
+        var before = _router.Tree.Generation;
+        _hub.Dispose();
+        _hub.Listen();
+        Assert.Equal((before + 1, false), (_router.Tree.Generation, _hub.HasListener));
+    }
+
+    public void Dispose() => _hub.Dispose();
+
+    private void Answer(string subject, Func<string, string?> answer, string headers = "") =>
+        _router.Subscribe(Encoding.ASCII.GetBytes(subject), new Responder(new InternalPublishers(_router), answer, headers));
+
+    private sealed class Responder(InternalPublishers publishers, Func<string, string?> answer, string headers) : IInternalSubscriber
+    {
+        public bool IsReceiver => true;
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (answer(Encoding.UTF8.GetString(message.Payload)) is { } text)
+            {
+                publishers.SendWithHeaders(message.ReplyTo, Encoding.ASCII.GetBytes(headers), Encoding.UTF8.GetBytes(text));
+            }
+        }
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Each answer has left already.
+        }
+    }
+}
