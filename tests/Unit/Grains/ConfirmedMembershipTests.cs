@@ -1,8 +1,13 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Reflection;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
+using Bayou.Grains.Replicas;
+using Bayou.Replication;
+using Bayou.Storage;
+using Bayou.Storage.Disk;
 using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -18,12 +23,16 @@ public sealed class ConfirmedMembershipTests
     [InlineData(true, SiloStatus.Dead, true)]
     public async Task Table_TakesNoDeathThatTheLinksDoNotConfirm(bool isOwnServer, SiloStatus status, bool isTaken)
     {
-        await using var fixture = await ConsumerFixture.StartAsync();
-        using var deaths = new DeathWatch(fixture.Host, new CurrentSilo(), fixture.Time, NullLogger<DeathWatch>.Instance);
-        var table = new ConfirmedMembership(DispatchProxy.Create<IMembershipTable, WillingTable>(), deaths, fixture.Host);
+        // Never started: a host that has led for three seconds gives up a server that it has not heard.
+        using var store = SiloStore.Open(new MemoryDisk(), new StorageOptions(), static exception => Assert.Fail($"{exception}"));
+        await using var host = new ReplicaHost(
+            store, new StreamingOptions(), new ReplicationOptions(), ClusterSettings.Alone, ReplicaEnvironment.Of(network: null, TimeProvider.System),
+            NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
+        using var deaths = new DeathWatch(host, new CurrentSilo(), TimeProvider.System, NullLogger<DeathWatch>.Instance);
+        var table = new ConfirmedMembership(DispatchProxy.Create<IMembershipTable, WillingTable>(), deaths, host);
         var entry = new MembershipEntry
         {
-            SiloAddress = SiloAddress.New(IPAddress.Loopback, 1, 1), SiloName = isOwnServer ? fixture.Host.Name : "other", Status = status,
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, 1, 1), SiloName = isOwnServer ? host.Name : "other", Status = status,
         };
         Assert.Equal(isTaken, await table.UpdateRow(entry, etag: "1", new TableVersion(2, "1")));
     }
