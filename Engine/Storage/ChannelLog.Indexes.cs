@@ -109,7 +109,7 @@ public sealed partial class ChannelLog
         return info.Length;
     }
 
-    private static bool CanIndex(ChannelSegment segment) => segment is { IsSealed: true, Fault: null } && segment.Hash != 0;
+    private static bool CanIndex(ChannelSegment segment) => segment is { IsSealed: true, Fault: null } && !segment.Hash.IsZero;
 
     private static bool LacksIndex(ChannelSegment segment) => !segment.HasIndexFile && CanIndex(segment);
 

@@ -157,7 +157,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
             BinaryPrimitives.WriteInt64LittleEndian(rest[16..], segment.LastTimestamp);
             BinaryPrimitives.WriteUInt64LittleEndian(rest[24..], segment.LastLogIndex);
             BinaryPrimitives.WriteUInt32LittleEndian(rest[32..], (uint)segment.Length | (segment.IsSealed ? SealedMark : 0));
-            BinaryPrimitives.WriteUInt128LittleEndian(rest[36..], segment.Hash);
+            segment.Hash.WriteLittleEndian(rest[36..]);
             rest = rest[SegmentBytes..];
             if (isSecondVersion)
             {
@@ -192,7 +192,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]),
             length & ~SealedMark,
             (length & SealedMark) != 0,
-            BinaryPrimitives.ReadUInt128LittleEndian(bytes[36..]));
+            Hash128.ReadLittleEndian(bytes[36..]));
     }
 
     /// <summary>Finds a contradiction in the manifest; null when all is well.</summary>

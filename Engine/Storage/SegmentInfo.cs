@@ -18,7 +18,7 @@ namespace Bayou.Storage;
 /// XxHash128 of the <paramref name="Length"/> bytes of a sealed segment; 0 if the segment is not sealed, or was damaged when it was sealed.
 /// </param>
 public readonly record struct SegmentInfo(
-    ulong First, ulong Last, long FirstTimestamp, long LastTimestamp, ulong LastLogIndex, long Length, bool IsSealed, UInt128 Hash)
+    ulong First, ulong Last, long FirstTimestamp, long LastTimestamp, ulong LastLogIndex, long Length, bool IsSealed, Hash128 Hash)
 {
     /// <summary>
     /// Log index of the entry that ordered the compaction which wrote this segment; 0 for a segment never compacted. Part of the file's name.

@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
-using System.IO.Hashing;
 using Bayou.Grains.Channels.Log;
 using Bayou.Records;
+using Bayou.Storage;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Channels;
@@ -15,16 +14,14 @@ internal sealed class RecentMessages
     /// <summary>Ids that are remembered at most; the oldest go first. Every checkpoint and snapshot holds all of them.</summary>
     public const int MaxCount = 100_000;
 
-    private const int IdBytes = 16;
-
-    private readonly Dictionary<UInt128, long> _timestamps = [];
-    private readonly Queue<(UInt128 Id, long Timestamp)> _inOrder = new();
+    private readonly Dictionary<Hash128, long> _timestamps = [];
+    private readonly Queue<(Hash128 Id, long Timestamp)> _inOrder = new();
 
     /// <summary>Hash of the id that a publisher gave its message: a hash, as the id may be long.</summary>
-    public static UInt128 IdOf(in Record record) => XxHash128.HashToUInt128(record.MessageId);
+    public static Hash128 IdOf(in Record record) => Hash128.Of(record.MessageId);
 
     /// <summary>Whether a message of this id was stored at or after <paramref name="since"/>, in Unix nanoseconds.</summary>
-    public bool Contains(UInt128 id, long since) => _timestamps.TryGetValue(id, out var timestamp) && timestamp >= since;
+    public bool Contains(Hash128 id, long since) => _timestamps.TryGetValue(id, out var timestamp) && timestamp >= since;
 
     /// <summary>Remembers the ids of a stored batch, and forgets ids that are too old at the batch's timestamp.</summary>
     public void Add(in RecordBatch batch)
@@ -52,7 +49,7 @@ internal sealed class RecentMessages
 
     public IEnumerable<RecentIds> ToRecords()
     {
-        var together = new List<UInt128>();
+        var together = new List<Hash128>();
         var timestamp = 0L;
         foreach (var (id, stored) in _inOrder)
         {
@@ -76,25 +73,25 @@ internal sealed class RecentMessages
     {
         foreach (var record in records)
         {
-            for (var ids = record.Ids.Span; !ids.IsEmpty; ids = ids[IdBytes..])
+            for (var ids = record.Ids.Span; !ids.IsEmpty; ids = ids[Hash128.Bytes..])
             {
-                Add(BinaryPrimitives.ReadUInt128LittleEndian(ids), record.Timestamp);
+                Add(Hash128.ReadLittleEndian(ids), record.Timestamp);
             }
         }
     }
 
-    private static RecentIds ToRecord(List<UInt128> ids, long timestamp)
+    private static RecentIds ToRecord(List<Hash128> ids, long timestamp)
     {
-        var bytes = new byte[ids.Count * IdBytes];
+        var bytes = new byte[ids.Count * Hash128.Bytes];
         for (var i = 0; i < ids.Count; i++)
         {
-            BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(i * IdBytes), ids[i]);
+            ids[i].WriteLittleEndian(bytes.AsSpan(i * Hash128.Bytes));
         }
 
         return new RecentIds { Timestamp = timestamp, Ids = UnsafeByteOperations.UnsafeWrap(bytes) };
     }
 
-    private void Add(UInt128 id, long timestamp)
+    private void Add(Hash128 id, long timestamp)
     {
         if (_inOrder.Count >= MaxCount)
         {

@@ -1,4 +1,5 @@
 using Bayou.Records;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Channels;
 
@@ -9,7 +10,7 @@ namespace Bayou.Grains.Channels;
 internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
 {
     /// <summary>Ids in batches that are proposed and not applied yet.</summary>
-    private readonly HashSet<UInt128> _proposed = [];
+    private readonly HashSet<Hash128> _proposed = [];
 
     /// <summary>How long ids are remembered, as stamped into the batches.</summary>
     public ushort IdSeconds { get; } = checked((ushort)window.TotalSeconds);

@@ -1,7 +1,7 @@
-using System.IO.Hashing;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Streams;
 
@@ -48,7 +48,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     public long NewestTimestamp { get; private set; }
 
     /// <summary>The hash of an id. The indexes of segments hold these, so it must not change.</summary>
-    public static UInt128 HashOf(ReadOnlySpan<byte> id) => XxHash128.HashToUInt128(id);
+    public static Hash128 HashOf(ReadOnlySpan<byte> id) => Hash128.Of(id);
 
     /// <summary>The newest message of an id; false if there is none in the window.</summary>
     public bool TryFind(ReadOnlySpan<byte> id, out ulong sequence)
@@ -73,7 +73,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
     /// <summary>Adds an id during a bulk load, several times as fast as <c>Add</c>. It can be found only after <see cref="BuildTable"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Load(UInt128 hash, ulong sequence, long timestamp)
+    public void Load(Hash128 hash, ulong sequence, long timestamp)
     {
         if (Count >= capacity)
         {
@@ -152,7 +152,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
     private ref Entry EntryOf(ulong slot) => ref At((int)((uint)slot - 1 - (uint)_origin) & PlaceMask);
 
-    private ulong SlotFor(int index) => ((ulong)(uint)At(index).Hash << 32) | ((uint)((_origin + index) & PlaceMask) + 1);
+    private ulong SlotFor(int index) => ((ulong)(uint)At(index).Hash.Lower << 32) | ((uint)((_origin + index) & PlaceMask) + 1);
 
     /// <summary>Enters an id into the table. In a copy of another stream an id may repeat; the newest message then replaces the older one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -164,17 +164,17 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     {
         if (Sse.IsSupported)
         {
-            Sse.Prefetch0(Unsafe.AsPointer(ref _slots[(int)(uint)At(index).Hash & (_slots.Length - 1)]));
+            Sse.Prefetch0(Unsafe.AsPointer(ref _slots[(int)(uint)At(index).Hash.Lower & (_slots.Length - 1)]));
         }
     }
 
     /// <summary>The slot that holds a hash, or the free one that would take it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int SlotOf(UInt128 hash)
+    private int SlotOf(Hash128 hash)
     {
         var (slots, mask) = (_slots, _slots.Length - 1);
-        var at = (int)(uint)hash & mask;
-        while (slots[at] is not 0 and var slot && ((uint)(slot >> 32) != (uint)hash || EntryOf(slot).Hash != hash))
+        var at = (int)(uint)hash.Lower & mask;
+        while (slots[at] is not 0 and var slot && ((uint)(slot >> 32) != (uint)hash.Lower || EntryOf(slot).Hash != hash))
         {
             at = (at + 1) & mask;
         }
@@ -220,5 +220,5 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
         _slots[free] = 0;
     }
 
-    private readonly record struct Entry(UInt128 Hash, ulong Sequence, long Timestamp);
+    private readonly record struct Entry(Hash128 Hash, ulong Sequence, long Timestamp);
 }

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -21,8 +20,6 @@ internal sealed class SegmentIndex
 {
     public const int SubjectsPart = 0;
     public const int IdsPart = 1;
-
-    private const int HashBytes = 16;
 
     private readonly ArrayBufferWriter<byte> _subjects = new();
     private readonly ArrayBufferWriter<byte> _ids = new();
@@ -72,8 +69,8 @@ internal sealed class SegmentIndex
     {
         for (var (at, sequence, timestamp) = (0, 0UL, 0L); at < part.Length;)
         {
-            var hash = BinaryPrimitives.ReadUInt128LittleEndian(part[at..]);
-            at += HashBytes;
+            var hash = Hash128.ReadLittleEndian(part[at..]);
+            at += Hash128.Bytes;
             sequence += Varint.Read(part, ref at);
             timestamp += (long)Varint.Read(part, ref at);
             if (timestamp >= since && sequence >= first && sequence <= last)
@@ -97,10 +94,10 @@ internal sealed class SegmentIndex
         }
     }
 
-    public void AddId(UInt128 hash, ulong sequence, long timestamp)
+    public void AddId(Hash128 hash, ulong sequence, long timestamp)
     {
-        BinaryPrimitives.WriteUInt128LittleEndian(_ids.GetSpan(HashBytes), hash);
-        _ids.Advance(HashBytes);
+        hash.WriteLittleEndian(_ids.GetSpan(Hash128.Bytes));
+        _ids.Advance(Hash128.Bytes);
         Write(_ids, sequence - _idSequence);
         Write(_ids, (ulong)(timestamp - _idTimestamp));
         (_idSequence, _idTimestamp) = (sequence, timestamp);

@@ -28,7 +28,7 @@ internal sealed partial class StreamTail
     /// </summary>
     private PublishVerdict? JudgeWhole(in RecordBatch batch, ulong last, ulong count, ulong size, long now)
     {
-        var (ids, written) = (new HashSet<UInt128>(), new SubjectIndex());
+        var (ids, written) = (new HashSet<Hash128>(), new SubjectIndex());
         if (Settings.IsCounter && !_counters!.CanAdd(batch))
         {
             return new(0, PublishRefusal.CounterBroken);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records Silo/Start.mibc with one server, and then with a cluster of three. Uses the ports 24611 to 24633 of 127.0.0.1.
+# Records Silo/Start.mibc with one server, and then with a cluster of three. Uses the ports 24611 to 24643 of 127.0.0.1.
 #
 #   bench/Start/record.sh                      builds what it needs
 #   bench/Start/record.sh SERVER LOAD HOOK     with a bayou that was published without a profile, bayou-load and Bayou.Start.dll
@@ -16,7 +16,7 @@ trap 'kill -9 "${pids[@]}" 2>/dev/null || true; rm -rf "$WORK"' EXIT
 # start <number> [block of the cluster]
 start() {
   printf 'server_name: s%s\nlisten: 127.0.0.1:2461%s\nhttp: 127.0.0.1:2462%s\njetstream { store_dir: "%s" }\nlog_file: "%s"\n%s\n' \
-    "$1" "$1" "$1" "$WORK/data/$1" "$WORK/$1.log" "${2:-}" >"$WORK/$1.conf"
+    "$1" "$1" "$1" "$WORK/data/$1" "$WORK/$1.log" "mqtt { listen: 127.0.0.1:2464$1 }, ${2:-}" >"$WORK/$1.conf"
   START_PROFILE=$WORK/Start.mibc DOTNET_STARTUP_HOOKS=$HOOK "$SERVER" -c "$WORK/$1.conf" &
   pids[$1]=$!
 }
@@ -36,13 +36,17 @@ stop() {
 use() {
   local server=(--server "nats://127.0.0.1:2461$1") scenario
   "$LOAD" first-requests "${server[@]}" --cluster-id test-cluster >/dev/null
-  for scenario in pubsub request stan-pub stan-consume stan-replay; do
+  for scenario in pubsub request stan-pub stan-consume stan-group stan-replay; do
     "$LOAD" "$scenario" "${server[@]}" -n 2000 --repeat 1 --quiet >/dev/null
   done
-  for scenario in js-pub 'js-pub -s 1024' js-consume 'js-consume --pull' js-replay kv-put kv-get; do
+  for scenario in js-pub 'js-pub -s 1024' 'js-pub --sync -p 10' js-consume 'js-consume --pull' js-replay kv-put kv-get; do
     # shellcheck disable=SC2086
     "$LOAD" $scenario "${server[@]}" -n 5000 --replicas "$2" --repeat 1 --quiet >/dev/null
   done
+  for scenario in mqtt-pubsub mqtt-acked mqtt-shared; do
+    "$LOAD" "$scenario" --server "nats://127.0.0.1:2464$1" -n 2000 --repeat 1 --quiet >/dev/null
+  done
+  "$LOAD" order "${server[@]}" -n 20000 --rounds 1 --hold 0 >/dev/null
   "$SERVER" pub --server "nats://127.0.0.1:2461$1" --channel orders "one coffee" >/dev/null
 }
 

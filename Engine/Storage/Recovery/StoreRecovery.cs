@@ -109,7 +109,7 @@ internal sealed class StoreRecovery
             var length = _disk.LengthOf(path);
             var reason = length < 0 ? "the segment is missing"
                 : length < segment.Length ? $"the segment was cut: {segment.Length} bytes were durable"
-                : segment is { IsSealed: true } && segment.Hash == 0 ? "the segment was damaged when it was sealed"
+                : segment is { IsSealed: true } && segment.Hash.IsZero ? "the segment was damaged when it was sealed"
                 : null;
             if (reason is not null)
             {

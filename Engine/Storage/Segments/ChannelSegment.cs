@@ -31,7 +31,7 @@ internal sealed class ChannelSegment(SegmentKey key)
     public bool HasDurableName { get; set; }
 
     /// <summary>Hash of a sealed segment; 0 when it was damaged as it was sealed.</summary>
-    public UInt128 Hash { get; set; }
+    public Hash128 Hash { get; set; }
 
     /// <summary>Index of the frames of a segment that is not sealed; null until needed.</summary>
     public SparseIndex? Index { get; set; }

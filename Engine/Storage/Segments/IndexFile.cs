@@ -12,7 +12,7 @@ internal static class IndexFile
 {
     private const int PartHeaderBytes = 8;
 
-    public static void Write(IDisk disk, string path, UInt128 segmentHash, ReadOnlyMemory<byte>[] parts)
+    public static void Write(IDisk disk, string path, Hash128 segmentHash, ReadOnlyMemory<byte>[] parts)
     {
         disk.Delete(path);
         using var file = disk.Open(path, create: true);
@@ -30,7 +30,7 @@ internal static class IndexFile
     }
 
     /// <summary>Replaces the content of <paramref name="target"/> with one part. False if the file is missing, unreadable, cut or damaged.</summary>
-    public static bool TryRead(IDisk disk, string path, UInt128 segmentHash, int part, ArrayBufferWriter<byte> target)
+    public static bool TryRead(IDisk disk, string path, Hash128 segmentHash, int part, ArrayBufferWriter<byte> target)
     {
         try
         {
@@ -59,5 +59,5 @@ internal static class IndexFile
         }
     }
 
-    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, UInt128 segmentHash, int part) => Checksum.Crc32C(bytes, (ulong)segmentHash + (ulong)part);
+    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, Hash128 segmentHash, int part) => Checksum.Crc32C(bytes, segmentHash.Lower + (ulong)part);
 }

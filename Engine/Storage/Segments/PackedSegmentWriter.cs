@@ -59,7 +59,7 @@ internal sealed class PackedSegmentWriter : IDisposable
     {
         EndFrame(last);
         WritePiece();
-        var info = new SegmentInfo(_key.First, last, _time.First, _time.Last, _logIndex, _written, IsSealed: true, _hash.GetCurrentHashAsUInt128())
+        var info = new SegmentInfo(_key.First, last, _time.First, _time.Last, _logIndex, _written, IsSealed: true, Hash128.Of(_hash))
         {
             Generation = _key.Generation,
         };

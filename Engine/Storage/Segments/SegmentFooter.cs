@@ -29,7 +29,7 @@ internal static class SegmentFooter
         BinaryPrimitives.WriteInt64LittleEndian(rest[40..], segment.FirstTimestamp);
         BinaryPrimitives.WriteInt64LittleEndian(rest[48..], segment.LastTimestamp);
         BinaryPrimitives.WriteUInt64LittleEndian(rest[56..], segment.LastLogIndex);
-        BinaryPrimitives.WriteUInt128BigEndian(rest[TrailerHashOffset..], segment.Hash);
+        segment.Hash.WriteBigEndian(rest[TrailerHashOffset..]);
         BinaryPrimitives.WriteUInt64LittleEndian(rest[TrailerGenerationOffset..], key.Generation);
         BinaryPrimitives.WriteUInt32LittleEndian(rest[TrailerCrcOffset..], Checksum.Crc32C(footer.AsSpan(0, footer.Length - sizeof(uint))));
         return footer;

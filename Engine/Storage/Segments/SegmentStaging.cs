@@ -19,7 +19,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
         var staged = new List<StagedSegment>();
         foreach (var segment in manifest.Segments)
         {
-            if (segment is { IsSealed: true } && segment.Hash == 0)
+            if (segment is { IsSealed: true } && segment.Hash.IsZero)
             {
                 throw new InvalidDataException($"Segment {segment.First} of group {group} is damaged where the manifest comes from.");
             }
@@ -54,7 +54,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
             if (!theirs.TryGetValue(mine.First, out var segment) || segment.Generation != mine.Generation)
             {
                 var newer = manifest.Segments.FirstOrDefault(segment =>
-                    segment.First <= mine.First && mine.Last <= segment.Last && segment.Generation > mine.Generation && segment.Hash != 0);
+                    segment.First <= mine.First && mine.Last <= segment.Last && segment.Generation > mine.Generation && !segment.Hash.IsZero);
                 if (newer.First > 0 && hasRunOf(newer.First, newer.Last) && !staged.Exists(other => other.Info == newer))
                 {
                     staged.Add(Plan(newer, applied: 0, isToReplace: true)!);
@@ -69,7 +69,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
                 var whole = WalkFile(mine).WholeBytes;
                 staged.Add(new StagedSegment(services, KeyOf(mine), mine, whole > SegmentLayout.HeaderBytes ? whole : 0));
             }
-            else if (mine.IsSealed && segment.IsSealed && segment.Hash != 0)
+            else if (mine.IsSealed && segment.IsSealed && !segment.Hash.IsZero)
             {
                 RequireGrowth(mine, segment);
                 staged.Add(Plan(segment, mine.Length, isToReplace: true)!);
@@ -155,7 +155,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
     private void RequireGrowth(in SegmentInfo mine, in SegmentInfo wanted)
     {
         var isSame = mine.IsSealed
-            ? wanted == (mine.Hash == 0 ? mine with { Hash = wanted.Hash } : mine)
+            ? wanted == (mine.Hash.IsZero ? mine with { Hash = wanted.Hash } : mine)
             : wanted.Last >= mine.Last && wanted.Length >= mine.Length && wanted.FirstTimestamp == mine.FirstTimestamp;
         if (!isSame)
         {

@@ -48,7 +48,7 @@ internal sealed class SegmentWalk
     public long SavedBytes { get; private set; }
 
     /// <summary>XxHash128 of what was walked.</summary>
-    public UInt128 Hash => _hash.GetCurrentHashAsUInt128();
+    public Hash128 Hash => Hash128.Of(_hash);
 
     /// <summary>
     /// Advances towards <paramref name="limit"/>, where a frame must end, and stops after about <paramref name="budget"/> bytes. True once the limit is
@@ -91,7 +91,7 @@ internal sealed class SegmentWalk
 
     /// <summary>Manifest entry of the segment if it ends here.</summary>
     public SegmentInfo ToInfo(bool isSealed) =>
-        new(_key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, WholeBytes, isSealed, isSealed ? Hash : 0)
+        new(_key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, WholeBytes, isSealed, isSealed ? Hash : default)
         {
             Generation = _key.Generation,
             SavedBytes = SavedBytes,

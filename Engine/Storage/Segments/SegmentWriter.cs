@@ -100,7 +100,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         var index = segment.Index;
         if (_hash is not null && _hashed == segment.Length)
         {
-            segment.Hash = _hash.GetCurrentHashAsUInt128();
+            segment.Hash = Hash128.Of(_hash);
         }
         else
         {

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics;
 
 namespace Bayou.Gateway.Protocol;
 
@@ -45,7 +44,7 @@ internal static class LineWriter
                 bytes.CopyTo(target);
                 break;
             case >= 16:
-                CopyEnds<Vector128<byte>>(bytes, target);
+                CopyEnds<SixteenBytes>(bytes, target);
                 break;
             case >= 8:
                 CopyEnds<ulong>(bytes, target);
@@ -74,5 +73,12 @@ internal static class LineWriter
         var last = bytes.Length - Unsafe.SizeOf<T>();
         Unsafe.WriteUnaligned(ref to, Unsafe.ReadUnaligned<T>(ref from));
         Unsafe.WriteUnaligned(ref Unsafe.Add(ref to, last), Unsafe.ReadUnaligned<T>(ref Unsafe.Add(ref from, last)));
+    }
+
+    /// <summary>Copied as fast as a vector. With one of those, the method could not be compiled ahead of time.</summary>
+    [InlineArray(16)]
+    private struct SixteenBytes
+    {
+        private byte _first;
     }
 }

@@ -353,7 +353,7 @@ public sealed class SimulationRun
         var known = new Dictionary<(ulong First, ulong Generation), (SegmentInfo Segment, string Machine)>();
         foreach (var machine in ReplicasOf(channel))
         {
-            foreach (var segment in machine.Program!.SegmentsOf(channel).Where(static segment => segment is { IsSealed: true } && segment.Hash != 0))
+            foreach (var segment in machine.Program!.SegmentsOf(channel).Where(static segment => segment is { IsSealed: true } && !segment.Hash.IsZero))
             {
                 var name = (segment.First, segment.Generation);
                 if (!known.TryAdd(name, (segment, machine.Name)) && known[name].Segment != segment)

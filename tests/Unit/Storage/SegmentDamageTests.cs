@@ -122,7 +122,7 @@ public sealed class SegmentDamageTests : IDisposable
             }
 
             CheckIn(store, applied: Messages + 60);
-            Assert.Equal(0, (int)log.Describe().Segments[4].Hash);
+            Assert.True(log.Describe().Segments[4].Hash.IsZero);
             AssertOneFault(log, active.First, HeaderBytes);
             Assert.Equal(Messages + 60, ReadAll(log, from: Messages + 50)[^1].LastSequence);
         }

@@ -317,7 +317,7 @@ public sealed class SegmentImportTests : IDisposable
     {
         Append(_their, 1, 30);
         var manifest = _their.Describe();
-        var changed = manifest.Segments.Select(segment => segment with { Hash = segment.IsSealed ? segment.Hash + 1 : 0 }).ToList();
+        var changed = manifest.Segments.Select(segment => segment with { Hash = segment.IsSealed ? new Hash128(1, 2) : default }).ToList();
         using var import = _log.BeginImport(new ChannelManifest(1, 30, 30, changed));
         Fetch(import);
         Assert.Throws<StorageCorruptException>(import.Complete);

@@ -114,7 +114,7 @@ public sealed class SegmentRepairTests : IDisposable
         var log = Restart();
         Append(log, Messages + 1, Messages + 20);
         Append(_their, Messages + 1, Messages + 20);
-        Assert.Equal(0, (int)log.Describe().Segments[4].Hash);
+        Assert.True(log.Describe().Segments[4].Hash.IsZero);
         Assert.Throws<InvalidDataException>(() => _theirs.OpenLog(new GroupId(99)).BeginImport(log.Describe()));
         using var repair = log.BeginRepair(_their.Describe());
         Fetch(repair);
