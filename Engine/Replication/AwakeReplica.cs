@@ -123,6 +123,15 @@ internal sealed partial class AwakeReplica
     }
 
     /// <summary>Queues a linearizable read.</summary>
+    /// <summary>Takes a command of the state machine, also without a quorum: that may return within the term. A store may stay away for hours.</summary>
+    public void AdmitOwn(Proposal proposal)
+    {
+        if (IsLeading && !_services.Store.IsAway)
+        {
+            _proposals.AddOwn(proposal);
+        }
+    }
+
     public void Admit(ReadBarrier barrier)
     {
         _replica.Lease.IsWanted |= barrier.KeepsLease;
@@ -584,6 +593,7 @@ internal sealed partial class AwakeReplica
     private void EndLeading()
     {
         _leadingTerm = 0;
+        _proposals.DropOwn();
         _replica.SetLeading(isLeading: false);
         _replica.Guard(_machine, static machine => machine.OnFollowing());
     }

@@ -5,20 +5,27 @@ namespace Bayou.Replication;
 
 /// <summary>
 /// The proposals of one replica: those that wait for a leader, and those in its log that are not applied yet. Every one of them
-/// is completed or failed once.
+/// is completed or failed once, but for the state machine's own, which have no proposer to answer.
 /// </summary>
 internal sealed class ProposalQueue
 {
+    private readonly Queue<Proposal> _own = new();
     private readonly Queue<Proposal> _waiting = new();
     private readonly Queue<(ulong Index, ulong Term, Proposal Proposal)> _proposed = new();
 
-    public bool HasWaiting => _waiting.Count > 0;
+    public bool HasWaiting => _own.Count > 0 || _waiting.Count > 0;
 
-    public bool IsEmpty => _waiting.Count == 0 && _proposed.Count == 0;
+    public bool IsEmpty => !HasWaiting && _proposed.Count == 0;
 
     public void Add(Proposal proposal) => _waiting.Enqueue(proposal);
 
-    public bool TryTake([NotNullWhen(true)] out Proposal? proposal) => _waiting.TryDequeue(out proposal);
+    /// <summary>Adds a command that the leader's state machine already counts on. It precedes all that are yet to be prepared, and never expires.</summary>
+    public void AddOwn(Proposal proposal) => _own.Enqueue(proposal);
+
+    /// <summary>Leadership is lost. A later term begins from what is applied, and must not meet the commands of this one.</summary>
+    public void DropOwn() => _own.Clear();
+
+    public bool TryTake([NotNullWhen(true)] out Proposal? proposal) => _own.TryDequeue(out proposal) || _waiting.TryDequeue(out proposal);
 
     /// <summary>A proposal is in the log; its first command is the entry at <paramref name="index"/>.</summary>
     public void OnProposed(ulong index, ulong term, Proposal proposal) => _proposed.Enqueue((index, term, proposal));

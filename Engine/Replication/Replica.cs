@@ -265,10 +265,10 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>Proposes a command of the state machine itself. No result is returned: the machine sees the command when it is applied.</summary>
+    /// <summary>As the leader: proposes a command of the state machine itself, in this term or never. The machine sees it when it is applied.</summary>
     public void Propose(ReadOnlyMemory<byte> command, bool maySkipSync = false)
     {
-        Admit(new CommandProposal(this, command, maySkipSync));
+        _driver?.AdmitOwn(new CommandProposal(this, command, maySkipSync));
         _worker.Touch(this);
     }
 
