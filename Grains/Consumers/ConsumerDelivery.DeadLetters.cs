@@ -181,12 +181,15 @@ internal sealed partial class ConsumerDelivery
             var backoff = LetterPauses();
             while (!IsStopped && Unstored.Any())
             {
-                _newLetter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _newLetter = new TaskCompletionSource();
                 var round = StoreAfterAsync(_letterWork);
                 _letterWork = round;
                 if (!await round)
                 {
                     await Task.WhenAny(Task.Delay(backoff.Next(), Time), _newLetter.Task);
+
+                    // A new letter ends the pause in the middle of another turn.
+                    await Task.Yield();
                 }
             }
         }

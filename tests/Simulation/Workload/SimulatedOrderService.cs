@@ -30,6 +30,7 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
     private readonly HashSet<ulong> _terminated = [];
     private ulong _batches;
     private int _inboxes;
+    private bool _hasConsumer;
     private bool _isSettled;
     private bool _hasEnded;
 
@@ -54,6 +55,7 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
         };
         _calls.Ask("create the consumer", silo => silo.PutConsumerAsync(Channel, consumer), _ =>
         {
+            _hasConsumer = true;
             for (var worker = 0; worker < Workers; worker++)
             {
                 Pull();
@@ -85,6 +87,11 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
     {
         ConsumerStats? figures = null;
         ulong[]? letters = null;
+        if (!services.Loop.RunUntil(() => _hasConsumer, services.Loop.Now + limit))
+        {
+            throw new SimulationFailureException($"{Anomaly.Unavailable}: the consumer {Name} cannot be created");
+        }
+
         Inspect();
         if (!services.Loop.RunUntil(() => letters is not null, services.Loop.Now + limit + (Interval * _batches)))
         {

@@ -24,6 +24,12 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Empty(report.Missing);
     }
 
+    /// <summary>A new letter ends the pause after a refused one; the ordered consumer is created only after the faults have ended.</summary>
+    [Theory]
+    [InlineData(296670942)]
+    [InlineData(296672013)]
+    public void SeedWithARareCourse_IsClean(int seed) => Assert.Null(SimulationRun.Execute(seed, CommonOptions.DefaultEvents).Failure);
+
     [Fact]
     public void FirstSeeds_OfReadsUnderALease_AreClean()
     {
