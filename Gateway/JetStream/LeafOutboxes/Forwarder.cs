@@ -63,6 +63,9 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>Whether the hub has to name its streams, since neither a domain nor the settings do.</summary>
     private bool _needsList;
 
+    /// <summary>The last such list. The receiver also keeps the names of earlier ones.</summary>
+    private List<string> _lastList = [];
+
     /// <summary>The requests for that list that got no answer; null once one was answered.</summary>
     private int? _silenceCount = 0;
 
@@ -150,14 +153,14 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             if (_needsList && (_acks.Receiver.Listed is null || _acks.HasHeardStranger)
                 && await streams.ListAsync([.. options.Subjects, first.Subject], end) is { } names)
             {
-                (_acks.HasHeardStranger, _silenceCount) = (false, null);
+                (_acks.HasHeardStranger, _silenceCount, _lastList) = (false, null, names);
                 _acks.Receiver = _acks.Receiver with { Listed = [.. names.Union(_acks.Receiver.Listed ?? [], StringComparer.Ordinal)] };
             }
         }
         catch (IOException exception)
         {
             // A hub that has listed a stream before has JetStream, so its silence will pass.
-            if (exception is not UnansweredException || _queue.Listed != 0 || _silenceCount is null
+            if (exception is not UnansweredException || _queue.Listed is not [] || _silenceCount is null
                 || (!_queue.HasGivenUpList && ++_silenceCount < MaxSilences))
             {
                 return $"the hub does not say which streams it has: {exception.Message}";
@@ -205,9 +208,10 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     private async Task FinishAsync(HubConnection hub, StoredMessage[] messages, Dictionary<ulong, string> aside, CancellationToken end)
     {
-        if (_acks.Receiver.Listed is not null && _acks.LastListed is { } listed)
+        if (_acks.Listed.Count > 0)
         {
-            await _queue.NoteListedAsync(listed, end);
+            await _queue.NoteListedAsync(_acks.Listed, _lastList, end);
+            _acks.Listed.Clear();
         }
 
         var wasAside = _queue.IsOffering;
@@ -320,12 +324,12 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>
     /// Whether the stream that has stored a message may be in another account of a hub without a domain, and so be missing from its list. That is assumed once
-    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if the stream that last acknowledged is gone.
+    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if a stream that has acknowledged is gone.
     /// </summary>
     private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
     {
         if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || await streams.TakeAnyAsync([message.Subject], end) is not false
-            || (_queue.Listed != 0 && !await streams.IncludeAsync(_queue.Listed, end)))
+            || (_queue.Listed is not [] && !await streams.IncludeAsync(_queue.Listed, end)))
         {
             return false;
         }

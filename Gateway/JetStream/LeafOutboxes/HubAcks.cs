@@ -25,8 +25,8 @@ internal sealed class HubAcks(TimeProvider time)
     /// <summary>Is set whenever a stream that is not the receiver answers a message that waits.</summary>
     public bool HasHeardStranger { get; set; }
 
-    /// <summary>The stream of the hub's list that last stored a message; null for none.</summary>
-    public string? LastListed { get; private set; }
+    /// <summary>The streams of the hub's list that have stored a message since the caller has cleared this.</summary>
+    public HashSet<string> Listed { get; } = new(StringComparer.Ordinal);
 
     public string Subjects => _inbox + "*";
 
@@ -140,7 +140,11 @@ internal sealed class HubAcks(TimeProvider time)
         }
         else if (ack.Error is null)
         {
-            LastListed = Receiver.Listed is null ? LastListed : ack.Stream;
+            if (Receiver.Listed is not null)
+            {
+                Listed.Add(ack.Stream!);
+            }
+
             if (Receiver.IsNamed || _rivals.HaveStored(sequence))
             {
                 _answers[sequence] = null;

@@ -53,12 +53,12 @@ internal sealed class HubStreams(RemoteApi api)
         return all;
     }
 
-    /// <summary>Whether the hub says that it has a stream with this <see cref="OutboxMarks.NumberOf">number</see>.</summary>
-    public async Task<bool> IncludeAsync(ulong stream, CancellationToken end)
+    /// <summary>Whether the hub says that it has streams of all these names.</summary>
+    public async Task<bool> IncludeAsync(string[] streams, CancellationToken end)
     {
         try
         {
-            return await _messages.ListStreamsAsync(">", end) is { } names && names.Select(OutboxMarks.NumberOf).Contains(stream);
+            return await _messages.ListStreamsAsync(">", end) is { } names && streams.All(names.Contains);
         }
         catch (IOException)
         {

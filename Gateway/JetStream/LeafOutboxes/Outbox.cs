@@ -107,7 +107,7 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
     }
 
     /// <exception cref="IOException">The stream has been deleted.</exception>
-    public Task WriteMarksAsync(OutboxMarks marks, CancellationToken end) => CallAsync(() => Grain.RestoreSourcesAsync(marks.ToOffsets()), end);
+    public Task WriteMarksAsync(SourceOffset[] marks, CancellationToken end) => CallAsync(() => Grain.RestoreSourcesAsync(marks), end);
 
     private static IOException Gone() => new("it has been deleted");
 

@@ -32,7 +32,7 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     public bool IsProbing => _marks.Offered > _marks.AsideTo;
 
     /// <inheritdoc cref="OutboxMarks.Listed"/>
-    public ulong Listed => _marks.Listed;
+    public string[] Listed => _marks.Listed;
 
     /// <inheritdoc cref="OutboxMarks.HasGivenUpList"/>
     public bool HasGivenUpList => _marks.HasGivenUpList;
@@ -44,9 +44,12 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
         (_after, HasAside) = (_marks.AsideTo, first <= _marks.AsideTo);
     }
 
-    /// <summary>Notes that a stream of the hub's list has acknowledged.</summary>
-    public Task NoteListedAsync(string stream, CancellationToken end) =>
-        MarkAsync(_marks with { Listed = OutboxMarks.NumberOf(stream), HasGivenUpList = false }, end);
+    /// <summary>Notes that streams of the hub's list have acknowledged. A new one replaces those that are no longer <paramref name="present"/>.</summary>
+    public Task NoteListedAsync(IReadOnlyCollection<string> streams, IEnumerable<string> present, CancellationToken end)
+    {
+        var listed = streams.All(Listed.Contains) ? Listed : [.. Listed.Intersect(present, StringComparer.Ordinal).Union(streams, StringComparer.Ordinal)];
+        return MarkAsync(_marks with { Listed = listed, HasGivenUpList = false }, end);
+    }
 
     public Task GiveUpListAsync(CancellationToken end) => MarkAsync(_marks with { HasGivenUpList = true }, end);
 
@@ -134,7 +137,7 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     {
         if (marks != _marks)
         {
-            await outbox.WriteMarksAsync(marks, end);
+            await outbox.WriteMarksAsync(marks.ToOffsets(_marks), end);
             _marks = marks;
         }
     }

@@ -408,8 +408,10 @@ public sealed class ForwardingTests : IAsyncDisposable
         var till = await _servers.ConnectAsync(shop);
         await SettleAsync(till, depot);
         await till.PublishAsync("SALES.a", "1");
+        await till.PublishAsync("SALES.b", "1");
         await UntilAsync(() => CountAsync(till, Outbox), static count => count == 0);
 
+        // The stream that has acknowledged last stays.
         await centre.Connection.AskJetStreamAsync("STREAM.DELETE.A");
         shop = await KillAndRestartAsync(shop);
         till = await _servers.ConnectAsync(shop);
