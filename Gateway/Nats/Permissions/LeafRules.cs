@@ -22,6 +22,9 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
 
     private readonly SubjectPatterns _denied = new(received.Publish.Deny);
 
+    /// <summary>Whether no permission, deny list or outbox narrows the connection.</summary>
+    public bool PassAll => _sent is null && _allowed is null && _denied.IsEmpty && fence.Forwarded.IsEmpty;
+
     /// <summary>Whether a message may go to the other server, for its plain subscriptions or for a queue group.</summary>
     public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) => !fence.KeptIn.Match(subject) && Permit(subject, queueGroup);
 

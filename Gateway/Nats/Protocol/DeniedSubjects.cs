@@ -14,7 +14,7 @@ public static class DeniedSubjects
 
     /// <summary>Whether a stream must store a message under the subject that it was sent to, and without the header, which a client may have set.</summary>
     public static bool HasOne(in PublishedMessage message) =>
-        (!message.StoredSubject.IsEmpty && (IsNeverMarked(message.Subject) || message.Publisher?.MayName(message.StoredSubject) is false))
+        (!message.StoredSubject.IsEmpty && message.Publisher is { } peer && (IsNeverMarked(message.Subject) || !peer.MayName(message.StoredSubject)))
         || IsMarked(message.Headers);
 
     /// <summary>The message as a stream is to store it.</summary>
@@ -29,7 +29,7 @@ public static class DeniedSubjects
     internal static PublishedMessage Mark(scoped in PublishedMessage message) =>
         With(message, HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
 
-    /// <summary>Deliveries to inboxes and to the usual subjects of mirrors get no header. So a stream that captures one cannot trust its subject.</summary>
+    /// <summary>Deliveries to inboxes and to the usual subjects of mirrors get no header. So a stream cannot trust another server's.</summary>
     private static bool IsNeverMarked(ReadOnlySpan<byte> subject) =>
         subject.StartsWith("_INBOX"u8) || subject.StartsWith("$JS."u8) || subject.StartsWith("_R_."u8) || subject.StartsWith("_GR_."u8);
 

@@ -130,7 +130,7 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
     /// </summary>
     public bool IsToldTo(Peer listener) => Peer is null
         ? listener.IsIn(Scope)
-        : ((listener.ForwardsTo(Peer) && !listener.IsOf(Origin)) || (IsOfMark && AreHubAndLeaf(Peer, listener)))
+        : ((listener.ForwardsTo(Peer) && !listener.IsOf(Origin)) || (IsOfMark && Doubles(listener, Peer)))
             && !(listener.IsIsolated && Origin is not null)
             && (IsOfMark || !listener.IsHub || !(Peer.IsHub || (Peer.Kind == ConnectionKind.Route && Origin is not null)));
 
@@ -143,6 +143,10 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
         : listener.IsHub && Scope is InterestScope.ThisServer or InterestScope.OwnClients ? ((LeafPeer)listener).ServiceGroup
         : null;
 
-    /// <summary>A mark passes between two such connections even to its own cluster, or two sides that dial each other would get each message twice.</summary>
-    private static bool AreHubAndLeaf(Peer one, Peer other) => one is LeafPeer && other is LeafPeer && one.IsHub != other.IsHub;
+    /// <summary>
+    /// Whether a mark goes to a connection even if it came from the same cluster, since two sides that dial each other would get each message twice. Two
+    /// connections with narrower rules may share the subjects between them, and nothing circles through them.
+    /// </summary>
+    private static bool Doubles(Peer one, Peer other) =>
+        one is LeafPeer { GivesWay: true, Subjects.PassAll: true } && other is LeafPeer { Subjects.PassAll: true } && one.IsHub != other.IsHub;
 }

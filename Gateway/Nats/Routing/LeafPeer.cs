@@ -27,6 +27,9 @@ internal abstract class LeafPeer : PacedPeer, IPublisher
     /// </summary>
     public byte[]? ServiceGroup { get; init; }
 
+    /// <summary>Whether this connection ends if the same two sides also have one in the opposite roles. Both choose alike, so the other stays.</summary>
+    public bool GivesWay { get; init; }
+
     public SuperClusterReplies SuperClusterReplies { get; }
 
     public bool MayName(ReadOnlySpan<byte> storedSubject) => SubjectRules.IsValid(storedSubject) && Subjects.MayReceive(storedSubject);

@@ -195,6 +195,21 @@ public sealed class EstateTests(Estate estate) : IClassFixture<Estate>
     }
 
     [Fact]
+    public async Task A_stream_that_captures_an_inbox_keeps_the_subject_that_a_consumer_of_its_own_side_delivers()
+    {
+        var (client, inbox) = (await estate.Hub.ConnectAsync("JS"), UniqueName.Inbox());
+        await Site.AskAsync(client, $"$JS.API.STREAM.CREATE.{_name}", $$"""{"name":"{{_name}}"}""");
+        await Site.AskAsync(client, $"$JS.API.STREAM.CREATE.{_name}copy", $$"""{"name":"{{_name}}copy","subjects":["{{inbox}}"]}""");
+        client.Subscribe(inbox);
+        await client.RequestAsync(_name, "x"u8);
+
+        await client.AskJetStreamAsync($"CONSUMER.CREATE.{_name}", $$$"""{"stream_name":"{{{_name}}}","config":{"deliver_subject":"{{{inbox}}}"}}""");
+
+        var stored = await Site.AskAsync(client, $"$JS.API.STREAM.MSG.GET.{_name}copy", """{"seq":1}""");
+        Assert.Equal(_name, stored.GetProperty("message").GetProperty("subject").GetString());
+    }
+
+    [Fact]
     public async Task The_largest_weight_may_be_imported_three_times()
     {
         using var leaf = await LogInAsync("READS");

@@ -1,5 +1,7 @@
 using System.Text;
+using System.Text.Json;
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
 using Xunit;
 
@@ -189,6 +191,56 @@ public sealed class RemoteTests : Sites
         await await Task.WhenAny(ring.Select(static site => site.Process.WaitForLogAsync("Loop detected")));
         await Site.UntilAsync(async () =>
             (await Task.WhenAll(ring.Select(static site => site.LeavesAsync()))).Sum(static leaves => leaves.Length) < 2 * ring.Length);
+    }
+
+    /// <summary>If the newer one were closed, two that come up together would both be.</summary>
+    [Fact]
+    public async Task Of_two_sides_that_dial_each_other_the_same_connection_stays_even_if_it_is_the_newer()
+    {
+        var (low, high) = (Add('B', "a"), Add('B', "b"));
+        await Task.WhenAll(low.StartAsync(Dialing(low, high)), high.StartAsync($"leafnodes {{ {high.Listen} }}"));
+        var (below, above) = (await low.ConnectAsync(), await high.ConnectAsync());
+        await Task.WhenAll(Site.SettleAsync(below, above), Site.SettleAsync(above, below));
+
+        await high.ReloadAsync(Dialing(high, low));
+
+        await high.Process.WaitForLogAsync("Loop detected");
+        JsonElement[] left = [];
+        await Site.UntilAsync(async () => (left = await high.LeavesAsync()).Length == 1);
+        Assert.True(left[0].GetProperty("is_spoke").GetBoolean());
+        await Site.SettleAsync(below, above);
+
+        static string Dialing(Site site, Site other) => $"leafnodes {{ {site.Listen}, remotes: [ {{ url: {other.Url()} }} ] }}";
+    }
+
+    [Fact]
+    public async Task Two_sites_that_forward_to_each_other_keep_both_connections()
+    {
+        var sites = Add("BB", "site");
+        await Task.WhenAll(sites.Zip([sites[1], sites[0]], static (site, other) => site.StartAsync(site.JetStream(site.Name) + $$"""
+            accounts { A { jetstream: enabled, users: [
+              { user: A, password: A }
+              { user: far, password: far, permissions { publish: ["to.{{site.Name}}", "$JS.{{site.Name}}.API.>"], subscribe: "_INBOX.>" } }
+            ] } }
+            leafnodes { {{site.Listen}}, remotes: [ { url: {{other.Url("far")}}, account: A, forward { subjects: "to.{{other.Name}}" } } ] }
+            """)));
+        var clients = await Task.WhenAll(sites.Select(static site => site.ConnectAsync("A")));
+
+        foreach (var (index, client) in clients.Index())
+        {
+            await Site.AskAsync(client, "$JS.API.STREAM.CREATE.IN", $$"""{"name":"IN","subjects":["to.site{{index}}"]}""");
+            await Site.AskAsync(client, "$JS.API.STREAM.INFO.$FORWARD");
+            client.Publish($"to.site{1 - index}", "x"u8);
+        }
+
+        await Site.UntilAsync(async () => HasLoop() || (await CountAsync("IN") is [> 0, > 0] && await CountAsync("$FORWARD") is [0, 0]));
+        Assert.False(HasLoop());
+        Assert.All(await CountAsync("IN"), static count => Assert.Equal(1, count));
+
+        bool HasLoop() => sites.Any(static site => site.Process.Log.Contains("Loop detected", StringComparison.Ordinal));
+
+        Task<int[]> CountAsync(string stream) => Task.WhenAll(clients.Select(async client =>
+            (await client.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state").GetProperty("messages").GetInt32()));
     }
 
     [Theory, MemberData(nameof(Mixed)), Trait("Stage", "long")]

@@ -22,7 +22,7 @@ internal static class Redial
                 }
 
                 // Also a pause of no length ends the loop once the server stops.
-                await Task.Delay(next.Pause ?? TimerRange.Fit(backoff.Next()), time, stopping);
+                await Task.Delay((next.Pause * (1 + (Chance.Random.NextDouble() / 10))) ?? TimerRange.Fit(backoff.Next()), time, stopping);
             }
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -34,7 +34,7 @@ internal static class Redial
 
 /// <summary>The verdict of an attempt on the next one.</summary>
 /// <param name="ResetsBackoff">Whether pauses begin with the shortest again, as after a connection that has lasted.</param>
-/// <param name="Pause">Takes the place of the backoff's next pause.</param>
+/// <param name="Pause">Takes the place of the backoff's next pause. Up to a tenth is added, or servers that have failed together would stay in step.</param>
 /// <param name="GivesUp">Whether there is no next attempt.</param>
 internal readonly record struct NextDial(bool ResetsBackoff = false, TimeSpan? Pause = null, bool GivesUp = false)
 {

@@ -23,8 +23,10 @@ internal sealed class LeafDescription(
     public StreamingOptions? Streaming => streaming;
 
     /// <summary>The name of this server's cluster. As in nats-server, a leaf without a cluster uses its server name; null for a hub without one.</summary>
-    public string? Cluster =>
-        mesh?.ClusterName ?? (settings.Options.Leaves.Remotes.Count == 0 ? null : LeafTerms.IsWord(identity.Name) ? identity.Name : identity.Id);
+    public string? Cluster => mesh?.ClusterName ?? (settings.Options.Leaves.Remotes.Count == 0 ? null : Origin);
+
+    /// <summary>This side as the other knows it in <see cref="LeafTerms.Origin"/>.</summary>
+    public string Origin => mesh?.ClusterName ?? (LeafTerms.IsWord(identity.Name) ? identity.Name : identity.Id);
 
     /// <summary>The address that leaves are told. Known once the server listens.</summary>
     public HostPort Address => _address ??= addresses.FindLeafAddress();

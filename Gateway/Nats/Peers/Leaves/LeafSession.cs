@@ -51,6 +51,7 @@ internal sealed partial class LeafSession : IDisposable
         {
             Subjects = terms.ToRules(options, services.Description.Streaming, hasDialed: login is null),
             ServiceGroup = terms.IsHub ? services.Description.ServiceGroup : null,
+            GivesWay = terms.IsHub == (string.CompareOrdinal(Encoding.UTF8.GetString(terms.Origin), services.Description.Origin) > 0),
             MaxPendingBytes = options.MaxPendingBytes,
             Remote = remote,
             Login = login,

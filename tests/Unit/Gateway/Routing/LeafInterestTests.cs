@@ -33,10 +33,11 @@ public sealed class LeafInterestTests
     public void MarkOfALoop_GoesBackToItsCluster_OnlyFromItsLeafToItsHubOrTheOtherWay(bool isFromHub, bool isToHub)
     {
         var router = new SubjectRouter();
-        var (source, listener) = (Leaf.Of(router, "a", isFromHub), Leaf.Of(router, "a", isToHub));
+        var (source, listener) = (Leaf.Of(router, "a", isFromHub), Leaf.Of(router, "a", isToHub, givesWay: true));
         var interest = new InterestSource(InterestScope.Cluster, source) { Origin = source.Origin };
 
         Assert.Equal((false, isFromHub != isToHub), (interest.IsToldTo(listener), (interest with { IsOfMark = true }).IsToldTo(listener)));
+        Assert.False((interest with { IsOfMark = true }).IsToldTo(Leaf.Of(router, "a", isToHub)));
     }
 
     [Fact]
@@ -63,7 +64,7 @@ public sealed class LeafInterestTests
     private sealed class Leaf(PacedTransport line, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
         : LeafPeer(new ConnectionId(1), line, outbound, router, statistics)
     {
-        public static Leaf Of(SubjectRouter router, string cluster, bool isHub = false, bool isIsolated = false)
+        public static Leaf Of(SubjectRouter router, string cluster, bool isHub = false, bool isIsolated = false, bool givesWay = false)
         {
             var time = new FakeTimeProvider();
             var line = new PacedTransport(new FakeTransport(), bytesPerSecond: 1, time);
@@ -75,6 +76,7 @@ public sealed class LeafInterestTests
                 Origin = Encoding.ASCII.GetBytes(cluster),
                 IsHub = isHub,
                 IsIsolated = isIsolated,
+                GivesWay = givesWay,
             };
         }
     }

@@ -21,9 +21,17 @@ public sealed class RedialTests
             _time.Pauses,
             static pause => Assert.InRange(pause, 50, 100),
             static pause => Assert.InRange(pause, 100, 200),
-            static pause => Assert.Equal(30_000, pause),
+            static pause => Assert.InRange(pause, 30_000, 33_000),
             static pause => Assert.InRange(pause, 200, 400),
             static pause => Assert.InRange(pause, 50, 100));
+    }
+
+    [Fact]
+    public async Task NamedPauses_Differ_SoThatTheServersOfALoopDoNotDialInStep()
+    {
+        var verdicts = new Queue<NextDial>([.. Enumerable.Repeat(new NextDial(Pause: TimeSpan.FromSeconds(30)), 20), NextDial.Never]);
+        await Redial.RunAsync(() => Task.FromResult(verdicts.Dequeue()), TimeSpan.FromSeconds(1), _time, TestContext.Current.CancellationToken);
+        Assert.NotEqual(_time.Pauses.Min(), _time.Pauses.Max());
     }
 
     [Fact]
