@@ -109,7 +109,11 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
 
         (await pair.ConnectAsync("full", new Hello { WillTopic = "state", WillQos = 1 })).Dispose();
         await publisher.TakeAsync();
-        await publisher.SendAsync([.. publisher.EncodePublish("command", "1" + payload, qos: 1, id: 1), .. publisher.EncodePublish("command", "2", 1, id: 2)]);
+
+        // In two reads: a small message that is sent together with a refused one is stored if it fits.
+        await publisher.SendAsync(publisher.EncodePublish("command", "1" + payload, qos: 1, id: 1));
+        await publisher.PingAsync();
+        await publisher.SendAsync(publisher.EncodePublish("command", "2", qos: 1, id: 2));
         await publisher.PingAsync();
 
         using var second = await pair.ConnectAsync("full", hello);

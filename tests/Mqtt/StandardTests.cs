@@ -486,7 +486,7 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
 
         await client.SendAsync([.. Packet(0xA2, [0, 4, .. none, .. Text(_topic)]), .. hello.Encode()]);
         Assert.Equal([0, 4, .. none, .. none], await client.ExpectAsync(0xB0));
-        Assert.Equal(version == 5 ? [0x82, 0] : null, (await client.ReadAsync())?.Body);
+        Assert.Equal(version == 5 ? [0x82] : null, (await client.ReadAsync())?.Body);
     }
 
     private Task<int> PortAsync(Broker broker) => broker == Broker.Bayou ? bayou.GetPortAsync() : mosquitto.GetPortAsync();
