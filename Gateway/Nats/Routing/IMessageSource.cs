@@ -111,7 +111,8 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
 /// mappings.
 /// </summary>
 /// <param name="isOfService">Whether it answers an imported service, and so is for this server alone.</param>
-internal readonly struct AnswerSource(bool isOfService) : IMessageSource
+/// <param name="isAck">Whether it acknowledges a consumer's message, which this server then takes as one of its own clients.</param>
+internal readonly struct AnswerSource(bool isOfService, bool isAck) : IMessageSource
 {
     public bool LeavesServer => true;
 
@@ -125,5 +126,6 @@ internal readonly struct AnswerSource(bool isOfService) : IMessageSource
 
     public bool Reaches(QueueGroupMatch group) => true;
 
-    public bool Reaches(InternalSubscription subscription) => subscription.Scope is InterestScope.Cluster or InterestScope.ThisServer;
+    public bool Reaches(InternalSubscription subscription) =>
+        subscription.Scope is InterestScope.Cluster or InterestScope.ThisServer || (isAck && subscription.Scope == InterestScope.Unannounced);
 }

@@ -91,8 +91,14 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
             await PublishAsync(near, jobs);
             var inbox = client.Subscribe(UniqueName.Inbox());
             client.Publish($"$JS.API.CONSUMER.MSG.NEXT.{jobs}.c", "1"u8, inbox.Subject);
-            await client.RequestAsync((await inbox.NextAsync()).ReplyTo, "+ACK"u8);
-            await UntilAsync(far, jobs, 0);
+            var ack = (await inbox.NextAsync()).ReplyTo;
+
+            // The release loses the acks of other regions in its first seconds.
+            await Traffic.UntilAsync($"the ack at {far}", async () =>
+            {
+                client.Publish(ack, "+ACK"u8);
+                return (await client.AskJetStreamAsync($"STREAM.INFO.{jobs}")).GetProperty("state").GetProperty("messages").GetInt32() == 0;
+            });
 
             await client.AskJetStreamAsync($"CONSUMER.DELETE.{jobs}.c");
             await CreateAsync(near, $"COPY_{near}", $$""" "sources":[{"name":"{{jobs}}"}], """);

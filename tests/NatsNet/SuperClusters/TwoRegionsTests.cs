@@ -96,6 +96,22 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
         Assert.Equal("east", await _east.CreateAsync(Stream(_name)));
     }
 
+    /// <summary>While a subscription to it is new, a reply subject crosses with a routing prefix. That of the server itself is new after each start.</summary>
+    [Fact]
+    public async Task An_ack_counts_right_after_its_subject_was_subscribed_to_at_the_home()
+    {
+        await _east.CreateAsync(Stream(_name, "west") with { Retention = StreamConfigRetention.Workqueue });
+        await _east.PublishAsync($"{_name}.a");
+        var consumer = await _east.Js.CreateOrUpdateConsumerAsync(_name, new ConsumerConfig("worker") { AckWait = TimeSpan.FromHours(1) }, Token);
+        await using var observer = await _west.Nats.SubscribeCoreAsync<string>($"$JS.ACK.*.*.{_name}.>", cancellationToken: Token);
+        await _west.Nats.PingAsync(Token);
+
+        var message = await consumer.NextAsync<string>(cancellationToken: Token);
+        await message!.AckAsync(new AckOpts { DoubleAck = true }, Token);
+
+        await _west.ReachAsync(_name, 0);
+    }
+
     [Fact]
     public async Task Names_and_subjects_are_taken_once()
     {
