@@ -43,6 +43,9 @@ internal sealed class BlockSurvey
     /// <summary>Takes each message that goes over a limit at which <c>discard: new</c> refuses the newer message instead.</summary>
     public Action<BlockRecord>? PushedOut { get; init; }
 
+    /// <summary>Takes each message that the stream has.</summary>
+    public Action<BlockRecord>? Kept { get; init; }
+
     /// <summary>Messages after this sequence are passed over.</summary>
     public ulong UpTo { get; init; } = ulong.MaxValue;
 
@@ -90,6 +93,7 @@ internal sealed class BlockSurvey
             else
             {
                 (Count, Bytes) = (Count + 1, Bytes + record.Length);
+                Kept?.Invoke(record);
             }
         }
     }

@@ -165,17 +165,18 @@ public sealed class StreamMessages
         return times;
     }
 
-    /// <summary>Ranks the replicas of a stream by the names of their blocks: whether a read would report a loss, and how many blocks may be lost.</summary>
-    internal (bool IsDamaged, long Blocks) EstimateLoss(JsonElement config)
+    /// <summary>Whether a read would report a loss, as far as the names of the blocks show.</summary>
+    internal bool SeemsDamaged(JsonElement config)
     {
-        var (present, indexedTo) = (NumbersOfBlocks(), _index.End?.Block ?? 0);
-        var lost = new LostMessages(config, _index, _folder, HasNewerWrites, now: LastTimestamp);
-        var known = _index.Blocks.Count(
-            block => !present.Contains(block.Key) && lost.AreAmong(block.Value, areOldest: !present.Any(other => other < block.Key)));
-        var newer = present.Where(number => number > indexedTo).ToList();
-        var gaps = HasNewerWrites && newer.Count > 0 ? newer.Max() - indexedTo - newer.Count : 0;
-        return (_damage.Count > 0 || (known > 0 && !HasNewerWrites), known + gaps);
+        var (present, lost) = (NumbersOfBlocks(), new LostMessages(config, _index, _folder, hasNewerWrites: false, now: LastTimestamp));
+        return _damage.Count > 0 || (!HasNewerWrites
+            && _index.Blocks.Any(block => !present.Contains(block.Key) && lost.AreAmong(block.Value, areOldest: !present.Any(other => other < block.Key))));
     }
+
+    /// <summary>Whether another replica may have what these files have lost. Not if a current index finds all its blocks, or both have the same.</summary>
+    internal bool MayLackMessagesOf(StreamMessages other) =>
+        !(_isIndexCurrent && NumbersOfBlocks().IsSupersetOf(_index.Blocks.Keys))
+        && !_blocks.Select(static block => (block.Number, block.Length)).SequenceEqual(other._blocks.Select(static block => (block.Number, block.Length)));
 
     /// <summary>Finds out which messages the stream has. Called once, before <see cref="Read"/>.</summary>
     /// <param name="config">The settings of the stream.</param>
@@ -215,20 +216,32 @@ public sealed class StreamMessages
     /// <param name="matters">Judges a message.</param>
     internal bool PushesOut(JsonElement config, LoggedChanges changes, ulong upTo, Func<BlockRecord, bool> matters)
     {
-        var (deleted, isPushedOut) = (new SequenceBits(), false);
-        deleted.Add(_index.Deleted);
-        var survey = new BlockSurvey(config, deleted, changes, cutBatchAt: 0)
+        var isPushedOut = false;
+        TryOut(changes, new BlockSurvey(config, CopyOfDeleted(), changes, cutBatchAt: 0)
         {
             PushedOut = record => isPushedOut = isPushedOut || matters(record),
             UpTo = upTo,
             StoredTo = LastSequence,
-        };
-        foreach (var (file, block) in LoadAll(_blocks.Append(BlockFile.Of(changes.Records, _folder, _stream, _keys)).Reverse()))
-        {
-            survey.Take(block, FirstOf(file));
-        }
-
+        });
         return isPushedOut;
+    }
+
+    /// <summary>
+    /// The sum of the sequences of the messages that matter. A loss lowers it even where an older message takes the place of the lost one. Changes nothing.
+    /// </summary>
+    /// <param name="config">The settings of the stream.</param>
+    /// <param name="changes">Changes in a Raft log that the files may lack.</param>
+    /// <param name="matters">Judges a message.</param>
+    internal UInt128 Weigh(JsonElement config, LoggedChanges changes, Func<BlockRecord, bool> matters)
+    {
+        var weight = UInt128.Zero;
+        TryOut(changes, new BlockSurvey(config, CopyOfDeleted(), changes, cutBatchAt: 0)
+        {
+            Kept = record => weight += matters(record) ? record.Sequence : 0,
+            StoredTo = LastSequence,
+            IgnoresRollups = _hasBlockIndexes,
+        });
+        return weight;
     }
 
     /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>
@@ -242,6 +255,21 @@ public sealed class StreamMessages
             next = i + 1 < files.Count ? Task.Run(files[i + 1].Load) : null;
             yield return (files[i], block);
         }
+    }
+
+    private void TryOut(LoggedChanges changes, BlockSurvey survey)
+    {
+        foreach (var (file, block) in LoadAll(_blocks.Append(BlockFile.Of(changes.Records, _folder, _stream, _keys)).Reverse()))
+        {
+            survey.Take(block, FirstOf(file));
+        }
+    }
+
+    private SequenceBits CopyOfDeleted()
+    {
+        var deleted = new SequenceBits();
+        deleted.Add(_index.Deleted);
+        return deleted;
     }
 
     private HashSet<long> NumbersOfBlocks() => [.. _blocks.Select(static block => block.Number).Where(static number => number > 0)];

@@ -204,6 +204,10 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         return folder.Read("meta.key") is { } file && keys.Open(file, group) is null ? throw keys.Refuse(folder.Path) : new RaftLog(server.Groups, group, keys);
     }
 
+    /// <summary>The furthest log. Of those that end alike it is the copy's own, since another may have dropped entries that its files lack.</summary>
+    private static RaftLog? LogFor(Copy<StreamFolder> copy, List<Copy<StreamFolder>> copies) =>
+        copies.Prepend(copy).Select(static one => one.Log).OfType<RaftLog>().MaxBy(static log => log.End);
+
     private NatsStream Read(AssignedStream stream)
     {
         var (assignment, config) = (stream.Assignment, stream.Assignment.Description.Config);
@@ -215,17 +219,15 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
                select new Copy<StreamFolder>(server, folder, folder.Description.Created, OpenLog(server, assignment)),
         ];
         var copies = Current(seen, assignment);
-
-        // Lost blocks decide only among the furthest copies. One that lags may have more blocks because it has missed a purge.
         var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default))
-            .ThenByDescending(copy => copy.Files.Messages.EstimateLoss(config)).LastOrDefault();
+            .ThenByDescending(copy => copy.Files.Messages.SeemsDamaged(config)).LastOrDefault();
         ReportDoubts(stream, seen, best);
         var (folders, acknowledged) = (copies.ConvertAll(static copy => (copy.Server, Consumers: copy.Files.Folder.Open("obs"))), new List<ulong>());
         var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
-            // Of logs that end alike, another server's may have dropped entries that these files lack.
-            var log = copies.Prepend(best).Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
+            best = FindFullest(stream, best, copies, message => IsConsumed(message, consumers));
+            var log = LogFor(best, copies);
             var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report, note);
             var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
@@ -238,6 +240,42 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             Server = best?.Server.Name ?? "",
             Peers = assignment.Peers,
         };
+    }
+
+    /// <summary>
+    /// After a kill no file shows whether a missing block was emptied or lost, but another replica does. Each is brought to the end of the log, and the one
+    /// that then has the most is taken. A replica that may have missed a deletion for good is left out.
+    /// </summary>
+    private Copy<StreamFolder> FindFullest(
+        AssignedStream stream, Copy<StreamFolder> furthest, List<Copy<StreamFolder>> copies, Func<BlockRecord, bool> isConsumed)
+    {
+        var (config, files) = (stream.Assignment.Description.Config, furthest.Files.Messages);
+        var rivals = copies.FindAll(copy => files.MayLackMessagesOf(copy.Files.Messages) && LogFor(copy, copies)?.Covers(copy.Log) == true);
+        if (rivals.Count == 0 || TryOut(furthest) is not { } first)
+        {
+            return furthest;
+        }
+
+        return rivals.Select(TryOut).OfType<Trial>().Where(trial => trial.End == first.End).Prepend(first)
+            .MaxBy(trial => (trial.Weight, !trial.Copy.Files.Messages.SeemsDamaged(config)))!.Copy;
+
+        // Null if the log cannot be replayed without a loss. The real replay reports that.
+        Trial? TryOut(Copy<StreamFolder> copy)
+        {
+            var isDamaged = false;
+            var replay = new StreamReplay(
+                stream, copy.Files.Messages, LogFor(copy, copies)!, copies.Count >= stream.Assignment.Peers.Count, map, _ => isDamaged = true, static _ => { });
+            try
+            {
+                var changes = replay.Run(isConsumed);
+                return isDamaged ? null
+                    : new Trial(copy, changes.LastSequence, copy.Files.Messages.Weigh(config, changes, replay.Matters(isConsumed, files.LastTimestamp)));
+            }
+            catch (InvalidDataException)
+            {
+                return null;
+            }
+        }
     }
 
     /// <summary>Reports files with messages that the stream may lack for want of them, and a choice of files that is a guess.</summary>
@@ -299,6 +337,9 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             return otherwise;
         }
     }
+
+    /// <summary>A replica after the replay of the log: its last sequence, and the measure of its messages.</summary>
+    private sealed record Trial(Copy<StreamFolder> Copy, ulong End, UInt128 Weight);
 
     /// <summary>The files and the log that one server has of a stream or a consumer.</summary>
     private sealed record Copy<T>(NatsDirectory Server, T Files, DateTimeOffset Created, RaftLog? Log)

@@ -70,6 +70,9 @@ internal sealed class RaftLog
         return peers;
     }
 
+    /// <summary>Whether this log has as entries all that the files beside another copy of it may lack. A snapshot does not show deletions.</summary>
+    public bool Covers(RaftLog? other) => other is not null && _snapshotIndex <= other._snapshotIndex;
+
     public Damage DamageOf(string reason) => _folder.DamageIn("msgs", reason);
 
     /// <summary>Reads the snapshot and the entries after it, without those that only change the group itself.</summary>

@@ -65,9 +65,8 @@ internal sealed class StreamReplay(
             return _changes;
         }
 
-        var expiredUpTo = Config.Number("max_age") is > 0 and var maxAge ? _changes.LastTimestamp - maxAge : long.MinValue;
-        bool Matters(BlockRecord message) => message.Timestamp > expiredUpTo && !(IsRemovedByAcks && isConsumed(message));
-        if (!files.PushesOut(Config, _changes, _changes.LastSequence, Matters))
+        var matters = Matters(isConsumed, _changes.LastTimestamp);
+        if (!files.PushesOut(Config, _changes, _changes.LastSequence, matters))
         {
             return _changes;
         }
@@ -75,7 +74,7 @@ internal sealed class StreamReplay(
         // 2.11 finds a stream full only after the log, though its entries look like those of later versions. It writes its files before it answers, so it
         // has acknowledged no message that the files of all replicas lack. A later version may have, above all if there was room for the first one.
         if (!IsRoomKnown || !hasAllReplicas || stream.Assignment.Description.RequiredLevel >= LevelOfEarlyAcks
-            || !files.PushesOut(Config, _changes, files.LastSequence + 1, Matters))
+            || !files.PushesOut(Config, _changes, files.LastSequence + 1, matters))
         {
             report(log.DamageOf($"the messages of stream {stream.Name} after {files.LastSequence} are only in the log and break its limits, so they may "
                 + "have been refused; they are left out"));
@@ -87,6 +86,13 @@ internal sealed class StreamReplay(
         }
 
         return _changes.WithoutMessagesAfter(files.LastSequence);
+    }
+
+    /// <summary>Judges whether a message is still owed at a time: it is not too old, and no ack has ended it.</summary>
+    public Func<BlockRecord, bool> Matters(Func<BlockRecord, bool> isConsumed, long now)
+    {
+        var (expiredUpTo, isRemovedByAcks) = (Config.Number("max_age") is > 0 and var maxAge ? now - maxAge : long.MinValue, IsRemovedByAcks);
+        return message => message.Timestamp > expiredUpTo && !(isRemovedByAcks && isConsumed(message));
     }
 
     private void ReadLog()

@@ -44,18 +44,73 @@ public sealed class NatsClusterTests
     public void OfReplicasThatAreEquallyFar_OneWithAllItsBlocksIsRead(int indexed, int lost)
     {
         var (whole, lacking) = (InBlocks("whole", indexed), InBlocks("lacking", indexed));
-        lacking.Files.Remove($"{NatsFiles.Stream}/msgs/{lost}.blk");
+        Remove(lacking, $"{lost}.blk");
         Assert.All([Read(whole, lacking), Read(lacking, whole)], streams => Assert.Equal([1, 2, 3, 4], SequencesOf(streams.Single(), _damage.Add)));
         Assert.Empty(_damage);
     }
 
+    /// <summary>A purge took the first two blocks. The whole replica still has them in its index, and the other one does not.</summary>
     [Fact]
-    public void ReplicaThatLags_IsNotPreferredForItsBlocks()
+    public void WholeReplicaWithAnOldIndex_BeatsOneThatLostABlock()
     {
-        var ahead = InBlocks("ahead", indexed: 2);
-        ahead.Files.Remove($"{NatsFiles.Stream}/msgs/2.blk");
-        Log(ahead, "SG", term: 2, Message(4));
+        var (whole, lacking) = (InBlocks("whole", indexed: 2), InBlocks("lacking", indexed: 2).WithIndex(4, (3, 2), (3, 2), (3, 3)));
+        Remove(whole, "1.blk", "2.blk");
+        Remove(lacking, "1.blk", "2.blk", "3.blk");
+        Assert.All([Read(whole, lacking), Read(lacking, whole)], streams => Assert.Equal([3, 4], SequencesOf(streams.Single(), _damage.Add)));
+        Assert.Empty(_damage);
+    }
+
+    /// <summary>In these streams a lost block looks removed. In the last one an older value takes the place of the lost one, so the counts agree.</summary>
+    [Theory]
+    [InlineData(""" "retention":"workqueue" """, 1, 2, 3, 4)]
+    [InlineData(""" "allow_rollup_hdrs":true """, 1, 2, 3, 4)]
+    [InlineData(""" "max_msgs_per_subject":3 """, 2, 3, 4)]
+    public void BlockThatTheSettingsWouldExplain_IsTakenFromTheReplicaThatHasIt(string settings, params int[] left)
+    {
+        var (whole, lacking) = (InBlocks("whole", indexed: 2, settings), InBlocks("lacking", indexed: 2, settings));
+        Remove(lacking, "2.blk");
+        Assert.All(
+            [Read(whole, lacking), Read(lacking, whole)],
+            streams => Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(streams.Single(), _damage.Add)));
+        Assert.Empty(_damage);
+    }
+
+    /// <summary>A snapshot of the furthest log may hide a purge that the other replica has missed.</summary>
+    [Theory]
+    [InlineData(false, 1, 2, 3, 4, 5)]
+    [InlineData(true, 1, 3, 4, 5)]
+    public void ReplicaThatLags_IsPreferredForItsBlocks_OnlyIfTheLogShowsAllThatItMissed(bool hasSnapshot, params int[] left)
+    {
+        var ahead = InBlocks("ahead", indexed: 2).With("msgs/4.blk", BlockOf(4, 4, 5));
+        Remove(ahead, "2.blk");
+        Log(ahead, "SG", term: 1, Message(4), Message(5));
+        if (hasSnapshot)
+        {
+            ahead.Files["$SYS/_js_/SG/snapshots/snap.1.1"] = Sign("SG", [1, .. new byte[7], 1, .. new byte[11], 42, 1, .. Numbers(0, 0, 0, 4, 0, 0)]);
+        }
+
+        Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(Read(ahead, InBlocks("behind", indexed: 2)).Single(), _damage.Add));
+        Assert.Empty(_damage);
+    }
+
+    [Fact]
+    public void ReplicaThatLags_IsNotPreferred_IfTheLogCannotBringItToTheEnd()
+    {
+        var ahead = InBlocks("ahead", indexed: 2).With("msgs/4.blk", BlockOf(4, 4, 5));
+        Remove(ahead, "1.blk", "2.blk", "3.blk");
         Assert.Equal("ahead", Read(ahead, InBlocks("behind", indexed: 2)).Single().Server);
+    }
+
+    [Fact]
+    public void JobsThatAreDone_DoNotMakeAReplicaTheFullerOne()
+    {
+        const string Settings = """ "retention":"workqueue" """;
+        var (ahead, behind) = (InBlocks("ahead", indexed: 2, Settings).With("obs/c/meta.inf", "{}"u8.ToArray()), InBlocks("behind", indexed: 2, Settings));
+        Remove(ahead, "1.blk");
+        Log(ahead, "_meta_", term: 2, Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S",{{Settings}}} }"""), AssignConsumer);
+        Log(ahead, "SG", term: 2, Message(4));
+        Log(ahead, "CG", term: 1, Delivered(1, 1, 1), [(byte)Operation.Acknowledged, 1, 1]);
+        Assert.Equal("ahead", Read(ahead, behind).Single().Server);
     }
 
     /// <summary>One server has applied a deletion and dropped it from its log. The other one has it only there.</summary>
@@ -63,7 +118,7 @@ public sealed class NatsClusterTests
     public void OfLogsThatEndAlike_ThatBesideTheChosenFilesIsRead()
     {
         var (applied, lagging) = (InBlocks("applied", indexed: 4), InBlocks("lagging", indexed: 4));
-        applied.Files.Remove($"{NatsFiles.Stream}/msgs/2.blk");
+        Remove(applied, "2.blk");
         Log(lagging, "SG", term: 1, Message(4), Entry(Operation.DeleteMessage, """{"seq":2}"""));
         Log(applied, "SG", term: 1, Message(3), Message(4));
         Assert.Equal([1, 3, 4], SequencesOf(Read(applied, lagging).Single(), _damage.Add));
@@ -358,10 +413,13 @@ public sealed class NatsClusterTests
         return server;
     }
 
-    private static NatsFiles InBlocks(string name, int indexed)
+    private static void Remove(NatsFiles server, params string[] files) =>
+        Assert.All(files, file => Assert.True(server.Files.Remove($"{NatsFiles.Stream}/msgs/{file}")));
+
+    private static NatsFiles InBlocks(string name, int indexed, string settings = """ "retention":"limits" """)
     {
         var server = Server(name, stored: [1], Message(4)).With("msgs/2.blk", BlockOf(2, 2)).With("msgs/3.blk", BlockOf(3, 3));
-        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned + """ "stream":{"name":"S"} }"""));
+        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S",{{settings}}} }"""));
         return server.With("msgs/4.blk", BlockOf(4, 4)).WithIndex(4, [.. Enumerable.Range(1, indexed).Select(static block => ((ulong)block, (ulong)block))]);
     }
 
