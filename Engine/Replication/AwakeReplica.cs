@@ -122,7 +122,6 @@ internal sealed partial class AwakeReplica
         _campaigns.OnDemand();
     }
 
-    /// <summary>Queues a linearizable read.</summary>
     /// <summary>Takes a command of the state machine, also without a quorum: that may return within the term. A store may stay away for hours.</summary>
     public void AdmitOwn(Proposal proposal)
     {
@@ -132,6 +131,7 @@ internal sealed partial class AwakeReplica
         }
     }
 
+    /// <summary>Queues a linearizable read.</summary>
     public void Admit(ReadBarrier barrier)
     {
         _replica.Lease.IsWanted |= barrier.KeepsLease;

@@ -29,6 +29,9 @@ internal sealed record ReplicaServices(
     /// <summary>The groups of which a replica has stopped after a fault.</summary>
     public StoppedGroups Stopped { get; } = new(Peers, Liveness);
 
+    /// <inheritdoc cref="LaggingReplicas"/>
+    public LaggingReplicas Lagging { get; } = new(Peers, Liveness, Options);
+
     /// <inheritdoc cref="ClusterRoom"/>
     public ClusterRoom Room { get; } = new(Liveness);
 

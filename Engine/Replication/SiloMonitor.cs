@@ -36,6 +36,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 }
 
                 onWorker.Tick(now, services.Options.WakesPerTick);
+                services.Lagging.Survey(onWorker.Number, onWorker.Awake);
                 Volatile.Write(ref _handled[onWorker.Number], tick);
             }));
         }
@@ -55,6 +56,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
 
     public void OnHeartbeat(SiloNumber from, Heartbeat heartbeat)
     {
+        services.Lagging.OnHeartbeat(from, heartbeat.Lagging);
         services.Liveness.OnSent(from, heartbeat.Sent);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);
@@ -126,6 +128,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 KnownLevel = (uint)services.Level.Known,
                 RequiredLevel = (uint)services.Level.Required,
                 Stopped = { services.Stopped.Report() },
+                Lagging = { services.Lagging.Report(silo) },
             }));
         }
     }

@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
+using Bayou.Records;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Monitoring;
@@ -45,7 +46,8 @@ internal sealed class ServerReplicas : IServerReplicas
     public bool HasCurrentMetadata => _host.IsFormed && _host.Metadata.IsCurrent;
 
     public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp
-        || (HasCurrentMetadata && FindTroubles().All(static one => one.Trouble is not (ReplicaTrouble.Behind or ReplicaTrouble.NoRoom)));
+        || (HasCurrentMetadata && _host.Services.Lagging.HasHeardAll(_host.Services.Now) && !_host.Services.Lagging.FindOwn().Any(SeemsWell)
+            && FindTroubles().All(static one => one.Trouble is not (ReplicaTrouble.Behind or ReplicaTrouble.NoRoom)));
 
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
         [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
@@ -123,6 +125,10 @@ internal sealed class ServerReplicas : IServerReplicas
             ConsumerCount = machine.LastingConsumerCount + _deliveries().CountVolatileConsumers(channel.Group),
         },
         channel.IsLeading));
+
+    /// <summary>Whether a replica is to stay here and knows of no trouble. One that is stopped or damaged lags too, and no wait would end that.</summary>
+    private bool SeemsWell(GroupId group) => _host.FindChannel(group) is { } channel && _host.Registry.PlacementOf(group) is { } placement
+        && placement.IsKeptOn(_host.Services.Peers.Current.Own) && TroubleOf(channel.Name, placement) is null;
 
     private ReplicaTrouble? TroubleOf(ChannelName name, ChannelPlacement placement)
     {

@@ -43,6 +43,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
     /// <summary>The limits of the servers for the bytes of their streams, by their names.</summary>
     public ConcurrentDictionary<string, long> Limits { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The lane on which no frame arrives, if any.</summary>
+    public PeerLane? LostLane { get; set; }
+
     public IEnumerable<Server> Servers => _running.Values;
 
     public static async Task<MemoryCluster> StartAsync(int size)
@@ -92,10 +95,11 @@ internal sealed class MemoryCluster : IAsyncDisposable
         return result;
     }
 
-    /// <summary>Starts the servers that do not run.</summary>
-    public async Task RestoreAsync()
+    /// <summary>Starts the servers that do not run, or one of them.</summary>
+    public async Task RestoreAsync(string? only = null)
     {
-        var begun = _disks.Where(disk => !_running.ContainsKey(disk.Key)).Select(disk => _running[disk.Key] = new Server(this, disk.Key, disk.Value)).ToList();
+        var begun = _disks.Where(disk => !_running.ContainsKey(disk.Key) && (only ?? disk.Key) == disk.Key)
+            .Select(disk => _running[disk.Key] = new Server(this, disk.Key, disk.Value)).ToList();
         await Task.WhenAll(begun.Select(static server => server.StartAsync()));
     }
 
@@ -204,7 +208,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
         public void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame)
         {
-            if (_cluster._running.GetValueOrDefault(Name) == this && _cluster._running.TryGetValue(peer, out var target) && target._isStarted)
+            if (lane != _cluster.LostLane && _cluster._running.GetValueOrDefault(Name) == this
+                && _cluster._running.TryGetValue(peer, out var target) && target._isStarted)
             {
                 var bytes = frame.ToArray();
                 target._incoming.Post(() => target.Host.Receive(Name, bytes));

@@ -3,6 +3,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Monitoring;
+using Bayou.Links;
 using Bayou.Replication.Peers;
 using Xunit;
 
@@ -100,6 +101,41 @@ public sealed class ServerRoomTests
 
         cluster.Limits[back.Name] = 1 << 30;
         await MemoryCluster.UntilAsync(() => back["S"].Committed.LastSequence >= 10 && replicas.HasCaughtUp);
+    }
+
+    /// <summary>Until its leader offers a snapshot, the replica itself knows nothing of what it has missed.</summary>
+    [Fact]
+    public async Task ServerThatComesBack_IsNotReady_BeforeItsReplicaLearnsThatItLags()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var name = await FillWithoutOneAsync(cluster);
+        cluster.LostLane = PeerLane.Bulk;
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == name);
+        var (services, isReady) = (back.Host.Services, true);
+        bool HearsAll() => services.Peers.Current.Silos.Keys.Count(silo => services.Liveness.IsAlive(silo) && services.Liveness.EchoFor(silo) != 0) == 2;
+        await MemoryCluster.UntilAsync(() =>
+        {
+            var replicas = new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions());
+            var heardAll = HearsAll() && replicas.HasCurrentMetadata;
+            isReady = replicas.HasCaughtUp;
+            return heardAll && HearsAll();
+        });
+        Assert.False(isReady);
+
+        cluster.LostLane = null;
+        await MemoryCluster.UntilAsync(() => new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions()).HasCaughtUp);
+    }
+
+    [Fact]
+    public async Task Server_BecomesReady_WhileAnotherOneIsDown()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync("S");
+        await cluster.EndAsync(isKilled: false, cluster.Servers.Where(static server => server.Name != "s0"));
+        await cluster.RestoreAsync(only: "s1");
+        var back = cluster.Servers.Single(static server => server.Name == "s1");
+        await MemoryCluster.UntilAsync(() => new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions()).HasCaughtUp);
     }
 
     /// <summary>Few entries hold many bytes here, so the replica is close to the leader by their number.</summary>
@@ -225,6 +261,16 @@ public sealed class ServerRoomTests
     /// <summary>Fills stream S while a server is down, which comes back without room for it. A stream that shrinks prefers that server.</summary>
     private static async Task<MemoryCluster.Server> LeaveBehindAsync(MemoryCluster cluster)
     {
+        var name = await FillWithoutOneAsync(cluster);
+        cluster.Limits[name] = 1_000_000;
+        await cluster.RestoreAsync();
+        await MemoryCluster.UntilAsync(() => cluster.Warnings.Any(IsAboutRoom));
+        return cluster.Servers.Single(server => server.Name == name);
+    }
+
+    /// <summary>Ends a server, and writes more than the leader keeps in its log. Returns the server's name.</summary>
+    private static async Task<string> FillWithoutOneAsync(MemoryCluster cluster)
+    {
         await cluster.CreateAsync("S");
         await cluster.PublishAsync("S");
         await cluster.SleepsAsync("S");
@@ -237,10 +283,7 @@ public sealed class ServerRoomTests
                 async () => (await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], [(byte)'a'], [], Noise(300_000))).Error is null);
         }
 
-        cluster.Limits[away.Name] = 1_000_000;
-        await cluster.RestoreAsync();
-        await MemoryCluster.UntilAsync(() => cluster.Warnings.Any(IsAboutRoom));
-        return cluster.Servers.Single(server => server.Name == away.Name);
+        return away.Name;
     }
 
     /// <summary>Bytes that do not compress, so that the log keeps few of them.</summary>
