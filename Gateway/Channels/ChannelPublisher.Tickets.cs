@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Channels;
@@ -7,6 +9,19 @@ namespace Bayou.Gateway.Channels;
 /// <summary>The publishes of senders with <see cref="RefusalNotes"/>. Each has its ticket in place of an inbox, and gets no ack.</summary>
 public sealed partial class ChannelPublisher
 {
+    async Task<bool> IPublishTarget.HasLeaderAsync()
+    {
+        try
+        {
+            await channels.ReadAsync(channel, new MessageQuery(Sequence: long.MaxValue));
+            return true;
+        }
+        catch (Exception exception) when (exception.IsFailedCall())
+        {
+            return false;
+        }
+    }
+
     private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message)
     {
         var ticket = notes.Ticket;

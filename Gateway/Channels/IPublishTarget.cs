@@ -10,4 +10,7 @@ public interface IPublishTarget
 
     /// <summary>Has the added publishes sent.</summary>
     void SendSoon();
+
+    /// <summary>Whether a leader answers now. A publish to a server that is still starting would be left in doubt.</summary>
+    Task<bool> HasLeaderAsync();
 }

@@ -69,7 +69,6 @@ public sealed class BadInputTests(SharedServer server)
         ["password without a user: v3 3.1.2-22"] = Packet(0x10, [.. Text("MQTT"), 4, 0x42, 0, 0, .. Text("a"), .. Text("password")]),
         ["wildcard in a will's topic: v3 3.2.2-6"] = new Hello { WillTopic = "#" }.Encode(),
         ["a will of version 5 without a topic"] = new Hello(5) { WillTopic = "" }.Encode(),
-        ["silence"] = [0x10],
     };
 
     /// <summary>The flags of a CONNECT, and its fields from the client id on.</summary>
@@ -136,6 +135,15 @@ public sealed class BadInputTests(SharedServer server)
     {
         using var client = await OpenAsync(await server.GetPortAsync(), 4);
         await client.SendAsync(Beginnings[name]);
+        Assert.Null(await client.ExpectEndAsync());
+    }
+
+    [Fact]
+    public async Task A_connect_that_is_not_finished_in_time_gets_no_answer()
+    {
+        await using var hasty = new MqttServer { MoreMqtt = "authorization { timeout: 1 }" };
+        using var client = await OpenAsync(await hasty.GetPortAsync(), 4);
+        await client.SendAsync([0x10]);
         Assert.Null(await client.ExpectEndAsync());
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Threading.Channels;
 using Bayou.MqttTests;
 using Bayou.TestKit;
 using NATS.Client.Core;
@@ -55,8 +56,7 @@ public class MqttServer : RunningServer
 
     public async Task<NatsClient> ConnectNatsAsync(string login = "")
     {
-        var url = $"nats://{login}127.0.0.1:{(await GetAsync()).Port}";
-        var client = new NatsClient(new NatsOpts { Url = url, RequestTimeout = Timeouts.Long, ConnectTimeout = Timeouts.Long });
+        var client = PatientNats.Open((await GetAsync()).Port, login);
         await client.ConnectAsync();
         return client;
     }
@@ -73,10 +73,11 @@ public sealed class SharedServer : MqttServer
 
     public SharedServer()
     {
-        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000, max_keep_alive: 3600, authorization { timeout: 5 }";
+        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000, max_keep_alive: 3600, authorization { timeout: 120 }";
         More = """
             max_payload: 100000
             no_auth_user: home
+            authorization { timeout: 120 }
             accounts {
               HOME {
                 jetstream: enabled
@@ -98,6 +99,7 @@ public sealed class SharedServer : MqttServer
               FRESH { jetstream: enabled, users: [ { user: fresh, password: f } ] }
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
+              LAMPS { jetstream: enabled, users: [ { user: lamps, password: l } ] }
               LATE { jetstream: enabled, users: [ { user: late, password: l } ] }
               MOVES { jetstream: enabled, users: [ { user: moves, password: m } ] }
               BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }
@@ -144,6 +146,19 @@ public sealed class Mosquitto : IDisposable
         });
         return port;
     }
+}
+
+/// <summary>NATS clients without the usual limits of a few seconds, which a busy machine can pass.</summary>
+internal static class PatientNats
+{
+    public static NatsClient Open(int port, string login = "") => new(new NatsOpts
+    {
+        Url = $"nats://{login}127.0.0.1:{port}",
+        ConnectTimeout = Timeouts.Long,
+        CommandTimeout = Timeouts.Long,
+        RequestTimeout = Timeouts.Long,
+        SubPendingChannelFullMode = BoundedChannelFullMode.Wait,
+    });
 }
 
 /// <summary>Waits for a state that no event announces.</summary>

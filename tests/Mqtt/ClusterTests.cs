@@ -27,7 +27,7 @@ public sealed class ClusterTests
         await second.DisconnectAsync();
 
         using var dying = await cluster.ConnectAsync(0, new Hello { WillTopic = "will", WillQos = 1 });
-        await cluster.Servers[0].KillAsync();
+        await cluster.KillAsync(0);
         using var third = await cluster.ConnectAsync(2, hello);
         Assert.Equal("gone", await third.TakeAsync());
         await third.SubscribeAsync("command", 1);
@@ -43,11 +43,10 @@ public sealed class ClusterTests
         await using var nats = await NatsConnection.ConnectAsync(cluster.Servers[0].Port);
         await nats.AskJetStreamAsync("STREAM.CREATE.T", """{"name":"T","subjects":["t"]}""");
         var down = (await nats.AskJetStreamAsync("STREAM.INFO.T")).GetProperty("cluster").GetProperty("leader").GetString()![^1] - '0';
-        await cluster.Servers[down].KillAsync();
         await using var other = await NatsConnection.ConnectAsync(cluster.Servers[(down + 1) % 3].Port);
-
-        // The first publish may be in doubt, while the loss of the server is not known yet.
-        await other.RequestAsync("t", "refused"u8);
+        await Eventually.HoldsAsync(IsAnsweredAsync);
+        await cluster.KillAsync(down);
+        await Eventually.HoldsAsync(IsAnsweredAsync);
         using var device = await cluster.ConnectAsync((down + 1) % 3, Hello.Lasting());
         await device.SubscribeAsync("t");
         await device.SendAsync(device.EncodePublish("t", "waits", qos: 1, id: 1));
@@ -56,6 +55,19 @@ public sealed class ClusterTests
 
         await cluster.StartAgainAsync(down);
         Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+
+        // Until the device's server knows of the loss, a publish is in doubt and gets no answer. Afterwards it is refused.
+        async Task<bool> IsAnsweredAsync()
+        {
+            try
+            {
+                return !(await other.RequestAsync("t", "probe"u8, TimeSpan.FromSeconds(5))).IsNoResponders;
+            }
+            catch (TimeoutException)
+            {
+                return false;
+            }
+        }
     }
 
     /// <summary>Clients that keep to the standard publish and receive without a pause, while each server is killed twice.</summary>

@@ -17,10 +17,13 @@ public sealed class GoodbyeTests(SharedServer server)
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_goodbye_behind_other_packets_counts_after_a_reset_and_in_a_takeover(bool resets)
     {
-        using var watcher = await ConnectAsync(await server.GetPortAsync());
+        // A takeover waits for half of this time, and the usual second is too short for a busy disk.
+        await using var patient = new MqttServer { More = "bayou { calls { step_timeout: \"1m\" } }" };
+        var port = await (resets ? server : patient).GetPortAsync();
+        using var watcher = await ConnectAsync(port);
         await watcher.SubscribeAsync(_name);
         var hello = new Hello { WillTopic = _name, Login = resets ? ("chatty", "c") : null };
-        using var sensor = await ConnectAsync(server.Port, hello);
+        using var sensor = await ConnectAsync(port, hello);
 
         // The acknowledgements meet a socket that is reset. Each SUBSCRIBE takes a write to the store.
         await sensor.SendAsync(resets
@@ -35,7 +38,7 @@ public sealed class GoodbyeTests(SharedServer server)
         }
 
         // The connection before has ended once this one is accepted.
-        using var next = await ConnectAsync(server.Port, new Hello { Id = hello.Id });
+        using var next = await ConnectAsync(port, new Hello { Id = hello.Id });
         await next.PublishAsync(_name, "no will");
         Assert.True(resets || await watcher.TakeAsync() == "last");
         Assert.Equal("no will", await watcher.TakeAsync());

@@ -35,11 +35,10 @@ public sealed class HubWithEdge : IAsyncDisposable
         return await Edge.ConnectAsync(hello with { Login = (account, account) });
     }
 
-    internal async Task<NatsClient> ConnectToHubAsync(string account) =>
-        new(new NatsOpts { Url = $"nats://{account}:{account}@127.0.0.1:{(await Hub.GetAsync()).Port}", RequestTimeout = Timeouts.Long });
+    internal async Task<NatsClient> ConnectToHubAsync(string account) => PatientNats.Open((await Hub.GetAsync()).Port, $"{account}:{account}@");
 
-    private static string AccountsWith(Func<string, string> more) =>
-        $"accounts {{\n{string.Concat(Names.Select(name => $"{name} {{ users: [ {{ user: {name}, password: {name} }} ]\n{more(name)} }}\n"))}}}";
+    private static string AccountsWith(Func<string, string> more) => "authorization { timeout: 120 }\n"
+        + $"accounts {{\n{string.Concat(Names.Select(name => $"{name} {{ users: [ {{ user: {name}, password: {name} }} ]\n{more(name)} }}\n"))}}}";
 }
 
 /// <summary>The hub of a leaf without JetStream is full, is sent too much, or loses a stream.</summary>

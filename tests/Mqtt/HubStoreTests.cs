@@ -16,7 +16,7 @@ public sealed class HubStoreTests
     {
         await using var hub = new Hub(_leafPort);
         await hub.GetAsync();
-        var (valve, worker, large) = (Hello.Lasting(5), Hello.Lasting(), new string('x', 1_048_400));
+        var (valve, worker, watcher, large) = (Hello.Lasting(5), Hello.Lasting(), Hello.Lasting(), new string('x', 1_048_400));
         await using (var first = new Edge(_leafPort))
         {
             using var device = await first.ConnectAsync(valve);
@@ -25,6 +25,9 @@ public sealed class HubStoreTests
             using var member = await first.ConnectAsync(worker);
             await member.SubscribeAsync("$share/workers/jobs", 2);
             await member.DisconnectAsync();
+            using var watching = await first.ConnectAsync(watcher);
+            await watching.SubscribeAsync("state/plug", 1);
+            await watching.DisconnectAsync();
             using var plug = await first.ConnectAsync(Hello.Lasting(5) with { WillTopic = "state/plug", WillQos = 1 });
             await plug.PublishAsync("valve/7", "open", qos: 2, properties: [0x03, .. Text("text/plain")]);
             await plug.PublishAsync("unwanted", "");
@@ -36,7 +39,7 @@ public sealed class HubStoreTests
 
         await using var second = new Edge(_leafPort);
         using var display = await second.ConnectAsync(new Hello());
-        await display.SubscribeAsync("state/+", 1);
+        await display.SubscribeAsync("state/lamp", 1);
         Assert.Equal("on", await display.TakeAsync());
         using var back = await second.ConnectAsync(valve);
         var command = await back.ReceiveAsync();
@@ -44,12 +47,13 @@ public sealed class HubStoreTests
         Assert.Equal([0x03, .. Text("text/plain")], command.Properties);
         using var other = await second.ConnectAsync(worker);
         Assert.True(await other.ReceiveAsync() is { Payload: "job", Qos: 2 });
-        Assert.Equal("gone", await display.TakeAsync());
+        using var returned = await second.ConnectAsync(watcher);
+        Assert.Equal("gone", await returned.TakeAsync());
         var page = await (await second.GetAsync()).GetPageAsync("/mqttz?limit=2");
         Assert.Equal(2, page.GetProperty("sessions").GetArrayLength());
 
         // The two open deliveries of QoS 2 stay, and the message behind one of them.
-        await using var nats = new NatsClient($"nats://127.0.0.1:{(await hub.GetAsync()).Port}");
+        await using var nats = PatientNats.Open((await hub.GetAsync()).Port);
         await Eventually.HoldsAsync(async () => (await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log_shop%2E1")).Info.State.Messages == 3);
     }
 
@@ -82,7 +86,7 @@ public sealed class HubStoreTests
         Assert.Equal("stored", await display.TakeAsync());
 
         // Devices are told that their sessions are gone, and get new streams.
-        await using var nats = new NatsClient($"nats://127.0.0.1:{restarted.Port}");
+        await using var nats = PatientNats.Open(restarted.Port);
         await nats.CreateJetStreamContext().DeleteStreamAsync("$MQTT_log_shop%2E1");
         await display.ExpectEndAsync();
         using var last = await edge.ConnectAsync(new Hello());
@@ -115,6 +119,7 @@ public sealed class HubStoreTests
             More = """
                 no_auth_user: device
                 authorization {
+                  timeout: 120
                   users: [ { user: device }, { user: guest, password: g, permissions { publish { deny: "door.>" }, subscribe { deny: "door.>" } } } ]
                 }
                 """,
@@ -122,7 +127,7 @@ public sealed class HubStoreTests
         await hub.GetAsync();
         using var door = await edge.ConnectAsync(new Hello());
         await door.SubscribeAsync("door/open", 1);
-        await using var guest = new NatsClient($"nats://guest:g@127.0.0.1:{(await edge.GetAsync()).Port}");
+        await using var guest = PatientNats.Open((await edge.GetAsync()).Port, "guest:g@");
         await using var seen = await guest.Connection.SubscribeCoreAsync<string>("$MQTT.>");
         await guest.PublishAsync("$MQTT.at.shop%2E1.log.door.open", "forged", new() { ["Nmqtt-Pub"] = "1" });
         await guest.PingAsync();
@@ -188,7 +193,7 @@ public sealed class HubStoreTests
         {
             More = $"cluster {{ name: shop, listen: \"127.0.0.1:{FreePort.Find()}\", routes: [ \"nats://127.0.0.1:{routePort}\" ] }}",
         };
-        await using var nats = new NatsClient($"nats://127.0.0.1:{(await hub.GetAsync()).Port}");
+        await using var nats = PatientNats.Open((await hub.GetAsync()).Port);
         await using var asked = await nats.Connection.SubscribeCoreAsync<string>("$JS.hub.API.STREAM.INFO.*");
         await nats.PingAsync();
         var server = await idle.GetAsync();

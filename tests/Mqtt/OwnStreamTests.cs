@@ -82,12 +82,12 @@ public sealed class OwnStreamTests(SharedServer server)
     [Fact]
     public async Task A_message_of_qos_0_on_the_topic_of_a_will_waits_for_a_full_log()
     {
-        var hello = new Hello { Login = ("wills", "w") };
+        var hello = new Hello { Login = ("lamps", "l") };
         using var watcher = await ConnectAsync(await server.GetPortAsync(), hello);
         await watcher.SubscribeAsync("lamp", 1);
         using var lamp = await ConnectAsync(server.Port, hello with { Id = "lamp", WillTopic = "lamp", WillQos = 1 });
         await lamp.SubscribeAsync("lamp");
-        await using var nats = await server.ConnectNatsAsync("wills:w@");
+        await using var nats = await server.ConnectNatsAsync("lamps:l@");
         var log = await FindAsync(nats, "$MQTT_log");
         await lamp.PublishAsync("filler", new string('x', 1000));
         await LimitAsync(log, maxBytes: 1);

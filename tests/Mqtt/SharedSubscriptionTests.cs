@@ -120,7 +120,7 @@ public sealed class SharedSubscriptionTests(SharedServer server)
         await using var cluster = new ThreeServers();
         await cluster.StartAsync();
         (await cluster.ConnectAsync(1, new Hello())).Dispose();
-        await cluster.Servers[2].KillAsync();
+        await cluster.KillAsync(2);
         var hello = Hello.Lasting(5);
         using var first = await cluster.ConnectAsync(0, hello);
         await first.SubscribeAsync(Filter, 1);

@@ -220,10 +220,14 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
         await watcher.SubscribeAsync($"{_topic}/+", 1);
         using var polite = await ConnectAsync(port, new Hello(version) { WillTopic = $"{_topic}/polite", WillQos = 1 });
         await polite.DisconnectAsync();
-        (await ConnectAsync(port, new Hello(version) { WillTopic = $"{_topic}/rude", WillQos = 1, IsWillRetained = true })).Dispose();
+        var rude = new Hello(version);
+        (await ConnectAsync(port, rude with { WillTopic = $"{_topic}/rude", WillQos = 1, IsWillRetained = true })).Dispose();
 
         var will = await watcher.ReceiveAsync();
         Assert.Equal(($"{_topic}/rude", "gone", 1), (will.Topic, will.Payload, will.Qos));
+
+        // The connection before has ended, with its will retained, once this one is accepted.
+        using var next = await ConnectAsync(port, rude);
         await watcher.SubscribeAsync($"{_topic}/rude");
         Assert.True((await watcher.ReceiveAsync()).IsRetained);
     }

@@ -24,6 +24,21 @@ internal sealed class ThreeServers : IAsyncDisposable
 
     public async Task AddGatewayAsync() => await (await BeginAsync(FreePort.Find(), "jetstream: true, bayou { role: gateway }")).ReadyAsync();
 
+    /// <summary>Kills a server, and waits until the others can write to the three streams of MQTT again. A failure there ends a connection.</summary>
+    public async Task KillAsync(int index)
+    {
+        await Servers[index].KillAsync();
+        foreach (var other in (int[])[(index + 1) % 3, (index + 2) % 3])
+        {
+            await Eventually.HoldsAsync(async () =>
+            {
+                using var probe = await ConnectAsync(other, new Hello());
+                await probe.SendAsync(probe.EncodePublish("probe", "", qos: 1, id: 1, flags: 1));
+                return await probe.ReadAsync() is (Wire.PubAck, _);
+            });
+        }
+    }
+
     public async Task StartAgainAsync(int index)
     {
         await Servers[index].DisposeAsync();

@@ -51,6 +51,11 @@ public sealed class UserTests(SharedServer server)
     {
         await using var nats = await NatsConnection.ConnectAsync((await server.GetAsync()).Port);
         await nats.AskJetStreamAsync("STREAM.CREATE." + _name, $$"""{"name":"{{_name}}","subjects":["open.{{_name}}"],"metadata":{"bayou.sender":"on"} }""");
+
+        // The log keeps a message only while a session waits for it.
+        using var away = await ConnectAsync(server.Port, Hello.Lasting());
+        await away.SubscribeAsync("open/" + _name, 1);
+        await away.DisconnectAsync();
         byte[] claim = [0x26, .. Text("bayou-sender"), .. Text("boss")];
         var hello = new Hello(5) { Login = ("sensor", "s"), WillTopic = "open/" + _name, WillProperties = claim };
         using var device = await ConnectAsync(await server.GetPortAsync(), hello);

@@ -57,7 +57,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         var slow = Hello.Lasting(5);
         using var receiving = await ConnectAsync(bayou.Port, slow);
         await receiving.SubscribeAsync($"{_topic}/sent", 2);
-        await watcher.SendAsync(watcher.EncodePublish($"{_topic}/sent", "sent in time", qos: 2, id: 1, properties: [0x02, .. Four(2)]));
+        await watcher.SendAsync(watcher.EncodePublish($"{_topic}/sent", "sent in time", qos: 2, id: 1, properties: [0x02, .. Four(6)]));
         await watcher.ExpectAckAsync(PubRec, 1);
         await receiving.ReceiveAsync();
         await watcher.PublishAsync(_topic, "short", retain: true, properties: [0x02, .. Four(1)]);
@@ -65,7 +65,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         var returning = Hello.Lasting(5) with { WillTopic = $"{_topic}/will/withdrawn", WillProperties = [0x18, .. Four(1000)] };
         (await ConnectAsync(bayou.Port, returning)).Dispose();
         using var back = await ConnectAsync(bayou.Port, returning);
-        (await ConnectAsync(bayou.Port, Hello.Lasting(5) with { WillTopic = $"{_topic}/will/late", WillProperties = [0x18, .. Four(2)] })).Dispose();
+        (await ConnectAsync(bayou.Port, Hello.Lasting(5) with { WillTopic = $"{_topic}/will/late", WillProperties = [0x18, .. Four(6)] })).Dispose();
 
         // The delayed will is the clock of this test.
         Assert.Equal($"{_topic}/will/late", (await watcher.ReceiveAsync()).Topic);

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Records.Retries;
 
@@ -109,6 +110,17 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Gives up what waits. It has no acknowledgement, so the client sends it again on its next connection.</summary>
     public void Stop() => _isStopped = true;
 
+    /// <summary>Leaves out the messages for streams that have lost their leader and have none yet. A try that is left in doubt ends the connection.</summary>
+    private static async Task<List<Copy>> KeepLedAsync(List<Copy> burst)
+    {
+        foreach (var channel in burst.Where(static copy => copy.LacksLeader).Select(static copy => copy.Refused.Channel!).Distinct())
+        {
+            burst = await channel.HasLeaderAsync() ? burst : burst.FindAll(copy => copy.Refused.Channel != channel);
+        }
+
+        return burst;
+    }
+
     private async Task RunAsync()
     {
         try
@@ -116,7 +128,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             var (backoff, length) = (new Backoff(CallTimes.Of(time).JobPause / 20, CallTimes.Of(time).JobPause), 1);
             while (TryChooseBurst(length, out var burst))
             {
-                if (await TryStoreAsync(burst))
+                if (await KeepLedAsync(burst) is [_, ..] led && await TryStoreAsync(led) && led.Count == burst.Count)
                 {
                     backoff.Reset();
                     length = Math.Min(2 * length, MaxBurst);
@@ -200,6 +212,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             if (client.HoldsBack(refused))
             {
                 done.Remove(copy);
+                copy.LacksLeader = refused.Verdict.Reason == PublishRefusal.LeadershipLost;
             }
             else if (client.Judge(refused, isAcknowledged: copy.Answer is not null) is var reason && copy.Answer is { } answer)
             {
@@ -236,6 +249,9 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         public Answer? Answer => answer;
 
         public int Cost { get; } = refused.Message!.Message.Cost;
+
+        /// <summary>Whether its last try has found no leader.</summary>
+        public bool LacksLeader { get; set; } = refused.Verdict.Reason == PublishRefusal.LeadershipLost;
     }
 
     private sealed class Answer

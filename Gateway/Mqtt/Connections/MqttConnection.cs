@@ -5,6 +5,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Connections;
@@ -21,9 +22,6 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     /// <summary>The least time for CONNECT, unless <c>mqtt</c> sets one. A cellular modem takes several seconds.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(30);
-
-    /// <summary>How long a new connection waits for the packets of the one that it replaces.</summary>
-    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile int _maxPayloadBytes;
@@ -62,6 +60,9 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     private GatewayOptions Options => client.Services.Options;
 
     private TimeProvider Time => client.Services.Time;
+
+    /// <summary>How long a new connection waits for the packets of the one that it replaces. Another server waits for twice that time.</summary>
+    private TimeSpan HandOverTimeout => CallTimes.Of(Time).StepTimeout / 2;
 
     public void Begin()
     {

@@ -91,6 +91,8 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         // Each message leaves as it is added.
     }
 
+    Task<bool> IPublishTarget.HasLeaderAsync() => Task.FromResult(IsReachable);
+
     public override async ValueTask<StoredMessage?> ReadAsync(MessageQuery query)
     {
         var request = query.Sequence == 0 ? new JsonObject { ["last_by_subj"] = _prefix + query.Subject }
