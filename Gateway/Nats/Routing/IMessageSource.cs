@@ -111,8 +111,7 @@ internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGro
 /// mappings.
 /// </summary>
 /// <param name="isOfService">Whether it answers an imported service, and so is for this server alone.</param>
-/// <param name="isAck">Whether it acknowledges a consumer's message, which this server then takes as one of its own clients.</param>
-internal readonly struct AnswerSource(bool isOfService, bool isAck) : IMessageSource
+internal readonly struct AnswerSource(bool isOfService) : IMessageSource
 {
     public bool LeavesServer => true;
 
@@ -127,5 +126,5 @@ internal readonly struct AnswerSource(bool isOfService, bool isAck) : IMessageSo
     public bool Reaches(QueueGroupMatch group) => true;
 
     public bool Reaches(InternalSubscription subscription) =>
-        subscription.Scope is InterestScope.Cluster or InterestScope.ThisServer || (isAck && subscription.Scope == InterestScope.Unannounced);
+        subscription.Scope is InterestScope.Cluster or InterestScope.ThisServer or InterestScope.Unannounced;
 }

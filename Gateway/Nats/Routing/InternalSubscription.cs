@@ -98,7 +98,8 @@ public enum InterestScope
 
     /// <summary>
     /// Like <see cref="OwnClients"/>, but leaves are told only single subjects (<see cref="SubjectRouter.OfferToLeaves"/>). The other server has the same
-    /// pattern, so each would get all messages that are meant for the other.
+    /// pattern, so each would get all messages that are meant for the other. It also takes the replies that another cluster routes to this server,
+    /// such as acks.
     /// </summary>
     Unannounced,
 

@@ -52,7 +52,7 @@ internal sealed partial class MessageDispatcher
             return;
         }
 
-        Dispatch<AnswerSource, Untraced>(message.As(plain), new(isOfService: plain.StartsWith("_R_."u8), isAck: plain.StartsWith("$JS.ACK."u8)));
+        Dispatch<AnswerSource, Untraced>(message.As(plain), new AnswerSource(isOfService: plain.StartsWith("_R_."u8)));
     }
 
     /// <summary>Gives a message to one part of this server, whatever it has subscribed to.</summary>

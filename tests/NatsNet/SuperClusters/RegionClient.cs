@@ -22,7 +22,12 @@ internal sealed class RegionClient : IAsyncDisposable
 
     public RegionClient(ServerProcess server, string user = "app")
     {
-        Nats = new NatsConnection(new NatsOpts { Url = $"nats://127.0.0.1:{server.Port}", AuthOpts = new() { Username = user, Password = user } });
+        Nats = new NatsConnection(new NatsOpts
+        {
+            Url = $"nats://127.0.0.1:{server.Port}",
+            AuthOpts = new() { Username = user, Password = user },
+            ConnectTimeout = Timeouts.Long,
+        });
         Js = new NatsJSContext(Nats);
     }
 
@@ -74,6 +79,20 @@ internal sealed class RegionClient : IAsyncDisposable
         catch (NatsException exception) when (exception is NatsNoRespondersException or NatsNoReplyException)
         {
             return false;
+        }
+    }
+
+    /// <summary>Waits until another client's server can send to the earlier subscriptions at this one's. A new connection brings them in any order.</summary>
+    public async Task BeKnownToAsync(RegionClient other)
+    {
+        for (var round = 0; round < 2; round++)
+        {
+            await using var mark = await Nats.SubscribeCoreAsync<string>(UniqueName.Inbox(), cancellationToken: Token);
+            await UntilAsync(async () =>
+            {
+                await other.Nats.PublishAsync(mark.Subject, "mark", cancellationToken: Token);
+                return mark.Msgs.TryRead(out _);
+            });
         }
     }
 

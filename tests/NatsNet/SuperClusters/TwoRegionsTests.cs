@@ -112,6 +112,31 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
         await _west.ReachAsync(_name, 0);
     }
 
+    /// <summary>The same for the chunks of a backup, of which one is sent at a time here.</summary>
+    [Fact]
+    public async Task A_backup_goes_on_right_after_the_subject_of_its_acks_was_subscribed_to_at_the_home()
+    {
+        await using var client = await TestKit.Nats.NatsConnection.ConnectAsync(fixture.Regions["east", 0].Port);
+        var chunks = client.Subscribe(UniqueName.Inbox());
+        await client.RoundTripAsync();
+        await _east.BeKnownToAsync(_west);
+        Assert.Equal(0, await _west.ErrorOfAsync($"$JS.API.STREAM.CREATE.{_name}", $$"""{"name":"{{_name}}"}"""));
+        Assert.Equal(0, await _west.ErrorOfAsync(_name, new Random(1).GetHexString(10_000)));
+        await UntilAsync(() => _east.SucceedsAsync($"$JS.API.STREAM.INFO.{_name}", ""));
+        await using var observer = await _west.Nats.SubscribeCoreAsync<string>($"$JS.SNAPSHOT.ACK.{_name}.>", cancellationToken: Token);
+        await _west.Nats.PingAsync(Token);
+
+        var request = $$"""{"deliver_subject":"{{chunks.Subject}}","chunk_size":1024,"window_size":1024}""";
+        Assert.Equal(0, await _east.ErrorOfAsync($"$JS.API.STREAM.SNAPSHOT.{_name}", request));
+        var chunk = await chunks.NextAsync();
+        for (; chunk.Payload.Length > 0; chunk = await chunks.NextAsync())
+        {
+            client.Publish(chunk.ReplyTo, []);
+        }
+
+        Assert.StartsWith("NATS/1.0 204", chunk.Headers, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Names_and_subjects_are_taken_once()
     {
