@@ -87,8 +87,9 @@ internal sealed partial class ListExchange
 
         for (var tries = 0; tries < MaxTries; tries++)
         {
+            // A stale "nothing has changed" would take back the parts that are only in memory, since the digests are those of the stored ones.
             var known = _stored.Describe(cluster);
-            var question = DirectoryJson.Write(new ListQuestion(Array.ConvertAll(known, static part => part.Digest), isExact));
+            var question = DirectoryJson.Write(new ListQuestion(Array.ConvertAll(known, static part => part.Digest), isExact || _stored.HasUnstored(cluster)));
             if (await _calls.CallAsync(cluster, ListVerb, question, ListTimeout) is not { } answer)
             {
                 return false;

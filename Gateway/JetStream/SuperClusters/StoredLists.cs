@@ -41,6 +41,14 @@ internal sealed class StoredLists(IGrainFactory grains, TimeProvider time)
         }
     }
 
+    public bool HasUnstored(string cluster)
+    {
+        lock (_gate)
+        {
+            return _unstored.Keys.Any(key => key.Cluster == cluster);
+        }
+    }
+
     /// <summary>Applies the next change of the stored lists, or returns after a short wait.</summary>
     public async Task WatchAsync(CancellationToken stopping)
     {
