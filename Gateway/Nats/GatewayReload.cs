@@ -91,6 +91,7 @@ public sealed partial class GatewayReload : IAccountReload
     private void Follow(GatewaySettings settings, bool isOfAccounts = false)
     {
         var advertised = _current.Options.ClientAdvertise;
+        _leaves?.LeaveAllBut(settings.Options.Leaves.Remotes);
         _current.Replace(settings);
         if (settings.Options.ClientAdvertise != advertised)
         {

@@ -32,6 +32,19 @@ internal sealed partial class LeafServer(
         }
     }
 
+    /// <summary>
+    /// Stops sending to the remotes that a reload changes or removes. Call before its settings apply: an outbox may then store what such a connection carries.
+    /// </summary>
+    public void LeaveAllBut(IReadOnlyList<LeafRemote> remotes)
+    {
+        var kept = DropAllBut(remotes);
+        foreach (var leaf in services.Registry.Open.Where(leaf => leaf.Remote is { } remote && !kept.Contains(remote)))
+        {
+            leaf.CloseAfterFlush(ClosedReason.ServerShutdown);
+            leaf.Subscriptions.Clear();
+        }
+    }
+
     /// <summary>Applies reloaded settings. A remote that has not changed is the same object, and keeps its connection.</summary>
     public void Follow()
     {
@@ -123,18 +136,26 @@ internal sealed partial class LeafServer(
                 return;
             }
 
-            var wanted = services.Peers.Options.Leaves.Remotes.Where(static remote => remote is { IsDisabled: false, Urls.Count: > 0 })
-                .ToHashSet<LeafRemote>(ReferenceEqualityComparer.Instance);
+            var wanted = DropAllBut(services.Peers.Options.Leaves.Remotes);
             _dials.RemoveAll(static dial => dial.Running.IsCompleted);
-            foreach (var dial in _dials.Where(dial => !dial.IsDropped && !wanted.Remove(dial.Dialer.Remote)))
-            {
-                dial.Drop();
-            }
+            wanted.ExceptWith(_dials.Where(static dial => !dial.IsDropped).Select(static dial => dial.Dialer.Remote));
 
             // A changed remote waits for its old connection, or messages would arrive by both.
             var ended = Task.WhenAll(_dials.Where(static dial => dial.IsDropped).Select(static dial => dial.Running));
             _dials.AddRange(wanted.Select(remote => new Dial(new LeafDialer(remote, services, connector), ended)));
         }
+    }
+
+    /// <summary>Ends the dialing of all other remotes, and returns those of the list that are to be dialed.</summary>
+    private HashSet<LeafRemote> DropAllBut(IReadOnlyList<LeafRemote> remotes)
+    {
+        var wanted = remotes.Where(static remote => remote is { IsDisabled: false, Urls.Count: > 0 }).ToHashSet<LeafRemote>(ReferenceEqualityComparer.Instance);
+        lock (_gate)
+        {
+            _dials.FindAll(dial => !wanted.Contains(dial.Dialer.Remote)).ForEach(static dial => dial.Drop());
+        }
+
+        return wanted;
     }
 
     [LoggerMessage(1512, LogLevel.Information, "Listening for leafnode connections on {Address}")]

@@ -1,0 +1,35 @@
+using System.Net;
+using Bayou.Gateway;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace Bayou.Conformance.Leaves;
+
+/// <summary>A hub and its leaf in this process, where a test can look at the moment of a reload.</summary>
+public sealed class ChangedRemoteTests
+{
+    /// <summary>An outbox that exists stores from this moment on, so the hub would get a message twice.</summary>
+    [Fact]
+    public async Task Nothing_goes_to_the_hub_directly_once_a_reload_has_added_forward()
+    {
+        var port = FreePort.Find();
+        var remote = new LeafRemote { Urls = [new LeafUrl("nats-leaf", new RouteUrl("127.0.0.1", port))] };
+        await using var hub = await GatewayServer.StartAsync(new() { Leaves = new() { IsUsed = true, Host = IPAddress.Loopback, Port = port } });
+        await using var leaf = await GatewayServer.StartAsync(new() { Leaves = new() { IsUsed = true, Remotes = [remote] } });
+        await using var centre = await NatsConnection.ConnectAsync(hub.Port);
+        centre.Subscribe("sales");
+        var till = new InternalPublishers(leaf.Services.GetRequiredService<AccountTable>().Global.Router);
+        await Site.UntilAsync(() => Task.FromResult(till.Reaches("sales")));
+        var (reload, options) = (leaf.Services.GetRequiredService<GatewayReload>(), leaf.Services.GetRequiredService<CurrentSettings>().Options);
+        var forwarding = options with { Leaves = options.Leaves with { Remotes = [remote with { Forward = new() { Subjects = ["sales"] } }] } };
+
+        reload.Apply(reload.Prepare(forwarding));
+
+        Assert.False(till.Reaches("sales"));
+    }
+}
