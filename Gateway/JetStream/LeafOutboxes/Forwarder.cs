@@ -91,6 +91,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
             {
                 search.End();
+                waiting = isInDoubt ? await RemoveOvertakersAsync(hub, waiting, end) : waiting;
                 outcome = await SendAsync(hub, new HubStreams(api), waiting[..Math.Min(length, waiting.Length)], end);
                 (length, isInDoubt) = outcome.Problem is null ? (Math.Min(2 * length, options.MaxInFlight), false) : (1, true);
             }
@@ -192,6 +193,22 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         {
             _refused.NoteRefusedProbe(probe);
         }
+    }
+
+    /// <summary>
+    /// Removes the messages that the hub has stored ahead of an earlier one, and returns the rest. Once that one follows them there, a search would miss them.
+    /// </summary>
+    private async Task<StoredMessage[]> RemoveOvertakersAsync(HubConnection hub, StoredMessage[] waiting, CancellationToken end)
+    {
+        var overtakers = waiting.SkipWhile(message => _acks.IsStored(message.Sequence)).Where(message => _acks.IsStored(message.Sequence)).ToList();
+        if (overtakers is [] || !await TrySendMqttCopiesAsync(hub, overtakers, end))
+        {
+            return waiting;
+        }
+
+        await outbox.RemoveAsync(overtakers.Select(static message => message.Sequence), end);
+        hub.Count(storedCount: overtakers.Count, asideCount: 0);
+        return Array.FindAll(waiting, message => message.Sequence < overtakers[0].Sequence || !_acks.IsStored(message.Sequence));
     }
 
     private void ShowProgress()

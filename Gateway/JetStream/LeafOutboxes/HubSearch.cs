@@ -43,8 +43,12 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 
     public bool Knows(StoredMessage message) => _subjects.ContainsKey(message.Subject);
 
-    /// <summary>Forgets what was looked up, because messages are sent again.</summary>
-    public void End() => _subjects.Clear();
+    /// <summary>Forgets what was looked up, because messages are sent again. By the next search a stream may be a new one of the same name.</summary>
+    public void End()
+    {
+        _subjects.Clear();
+        _found.Clear();
+    }
 
     /// <summary>Whether the hub is sure to have a message; false also if it may not be asked. Call in the order of the outbox.</summary>
     /// <exception cref="IOException">The hub cannot say now.</exception>

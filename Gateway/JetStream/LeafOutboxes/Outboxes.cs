@@ -131,7 +131,8 @@ internal sealed partial class Outboxes(
     private static partial void LogSetAside(ILogger logger, LeafRemote remote, ulong sequence, string stream, string reason);
 
     [LoggerMessage(3269, LogLevel.Warning,
-        "The hub {Remote} has no domain and names no stream, so a stream of another leaf may be taken for its own. Name the hub's stream in forward")]
+        "The hub {Remote} has no domain and names no stream, so messages are lost if only a stream of another leaf acknowledges them. "
+        + "Set \"stream\" or \"domain\" in forward, or give the hub a domain")]
     private static partial void LogUnnamed(ILogger logger, LeafRemote remote);
 
     /// <summary>How far the outbox of one remote has been opened.</summary>

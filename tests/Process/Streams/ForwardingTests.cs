@@ -198,6 +198,27 @@ public sealed class ForwardingTests : IAsyncDisposable
         Assert.Equal("1235674", string.Concat((await centre.ReadAsync("SALES")).Select(static message => message.Payload[0])));
     }
 
+    /// <summary>Once the refused one is stored behind them, no search finds them.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task Messages_that_have_overtaken_a_refused_one_leave_the_outbox_before_it_is_sent_again()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+
+        // The large one begins the third burst.
+        await SellAsync(till, 1, 3);
+        await SellAsync(till, 4, 1, padding: 20_000);
+        await SellAsync(till, 5, 3);
+        await centre.CreateAsync("SALES", "\"max_bytes\":10000,\"discard\":\"new\",");
+        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 1);
+        await centre.PutCopyAsync("SALES", "\"subjects\":[\"SALES.>\"],", "UPDATE");
+
+        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 0);
+        Assert.Equal("1235674", string.Concat((await centre.ReadAsync("SALES")).Select(static message => message.Payload[0])));
+        Assert.DoesNotContain("set aside", shop.Log, StringComparison.Ordinal);
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task Imported_messages_are_forwarded_once_from_any_server_while_the_import_exists()
     {
@@ -440,6 +461,7 @@ public sealed class ForwardingTests : IAsyncDisposable
         await SellAsync(till, 1, 5);
 
         await ExpectAsync(centre, till, 5);
+        await ExpectOneWarningAsync(shop);
 
         // The minute of waiting, in which the leaf asks 12 times or more, is not repeated after a restart.
         var observer = await _servers.ConnectAsync(hub, "shop");
@@ -469,6 +491,7 @@ public sealed class ForwardingTests : IAsyncDisposable
         await centre.Connection.AskJetStreamAsync("STREAM.UPDATE.SALES", """{"name":"SALES","subjects":["SALES.>"]}""");
 
         await ExpectAsync(centre, till, 6);
+        await ExpectOneWarningAsync(shop);
     }
 
     [Fact, Trait("Stage", "long")]
@@ -508,12 +531,14 @@ public sealed class ForwardingTests : IAsyncDisposable
     {
         using var wire = new Wire(_port);
         var centre = await _servers.ConnectAsync(await StartHubAsync(BayouServer));
-        await centre.CreateAsync("SALES", settings + "\"duplicate_window\":100000000,");
+        await centre.CreateAsync("SALES", settings);
         var shop = await StartShopAsync(wire.Url);
         var till = await _servers.ConnectAsync(shop);
         await SellAsync(till, 1, 100);
         await ExpectAsync(centre, till, 100);
 
+        // Only now, since a hub that has just started may be slow enough to get a message again.
+        await centre.PutCopyAsync("SALES", settings + "\"subjects\":[\"SALES.>\"],\"duplicate_window\":100000000,", "UPDATE");
         wire.LosesAnswers = true;
         await SellAsync(till, 101, 100);
         await UntilAsync(() => CountAsync(centre, "SALES"), static count => count > 100);
@@ -541,6 +566,14 @@ public sealed class ForwardingTests : IAsyncDisposable
         await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 0);
         var numbers = (await centre.ReadAsync("SALES")).Select(static message => int.TryParse(message.Payload.Split(' ')[0], out var number) ? number : 0);
         Assert.Equal(Enumerable.Range(1, count), numbers.Where(static number => number > 0));
+    }
+
+    /// <summary>Expects the advice for a hub whose streams cannot be told from those of other leaves.</summary>
+    private static async Task ExpectOneWarningAsync(ServerProcess shop)
+    {
+        const string Problem = "has no domain and names no stream";
+        Assert.Contains("Set \"stream\" or \"domain\" in forward", await shop.WaitForLogAsync(Problem), StringComparison.Ordinal);
+        Assert.Equal(1, shop.Log.AsSpan().Count(Problem));
     }
 
     /// <summary>Publishes numbered messages on two subjects, some with ids of their own, and expects the outbox to acknowledge each.</summary>

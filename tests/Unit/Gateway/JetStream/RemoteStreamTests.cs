@@ -68,6 +68,20 @@ public sealed class RemoteStreamTests
     }
 
     [Fact]
+    public async Task ForwardedMessage_IsFoundInAStreamThatWasCreatedAgainSinceTheLastSearch()
+    {
+        (ulong, byte[])[] stored = [(100, ForwardedId.Add(Outbox, Message(1))), (101, ForwardedId.Add(Outbox, Message(2)))];
+        await using var api = new RemoteApi(new Hub(stored), "API", "_INBOX", new FakeTimeProvider());
+        var search = new HubSearch(api, Outbox);
+        Assert.True(await search.HasAsync(Message(1), TestContext.Current.CancellationToken));
+        search.End();
+
+        (stored[0], stored[1]) = ((1, ForwardedId.Add(Outbox, Message(3))), (2, ForwardedId.Add(Outbox, Message(4))));
+
+        Assert.True(await search.HasAsync(Message(3), TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
     public async Task ForwardedMessagesThatTheHubLacks_CostTwoRequestsForTheirSubject()
     {
         var hub = new Hub([(1, ForwardedId.Add(Outbox, Message(1)))]);
