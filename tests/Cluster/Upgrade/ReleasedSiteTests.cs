@@ -82,24 +82,33 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
             $"jetstream {{ store_dir: store }}\ngateway {{ name: {one.Key}, listen: \"127.0.0.1:{one.Value}\", gateways: [ {regions} ] }}",
             isReleased: one.Key == "west")));
 
-        foreach (var (near, far) in new[] { ("east", "west"), ("west", "east") })
+        // The answers of a stream take the connection that its region has dialed.
+        await Task.WhenAll(_sites.Values.Select(static site => site.Process.WaitForLogAsync("Outbound gateway connection to")));
+        foreach (var (near, far) in new[] { ("west", "east"), ("east", "west") })
         {
             var (client, jobs) = (_sites[near].Client, $"JOBS_{far}");
             await CreateAsync(near, jobs, $$""" "retention":"workqueue","placement":{"cluster":"{{far}}"}, """);
-            await client.AskJetStreamAsync(
-                $"CONSUMER.DURABLE.CREATE.{jobs}.c", $$$"""{"stream_name":"{{{jobs}}}","config":{"durable_name":"c","ack_policy":"explicit"}}""");
+            var consumer = $$$"""{"stream_name":"{{{jobs}}}","config":{"durable_name":"c","ack_policy":"explicit"}}""";
+            await RepeatAsync(near, $"$JS.API.CONSUMER.DURABLE.CREATE.{jobs}.c", consumer, static _ => true);
             await PublishAsync(near, jobs);
             var inbox = client.Subscribe(UniqueName.Inbox());
             client.Publish($"$JS.API.CONSUMER.MSG.NEXT.{jobs}.c", "1"u8, inbox.Subject);
             var ack = (await inbox.NextAsync()).ReplyTo;
-
-            // The release loses the acks of other regions in its first seconds.
-            await Traffic.UntilAsync($"the ack at {far}", async () =>
+            if (far == "east")
             {
-                client.Publish(ack, "+ACK"u8);
-                return (await client.AskJetStreamAsync($"STREAM.INFO.{jobs}")).GetProperty("state").GetProperty("messages").GetInt32() == 0;
-            });
+                Assert.False((await client.RequestAsync(ack, "+ACK"u8)).IsNoResponders);
+            }
+            else
+            {
+                // The release loses the acks of other regions in its first seconds.
+                await Traffic.UntilAsync("the ack", async () =>
+                {
+                    client.Publish(ack, "+ACK"u8);
+                    return (await client.AskJetStreamAsync($"STREAM.INFO.{jobs}")).GetProperty("state").GetProperty("messages").GetInt32() == 0;
+                });
+            }
 
+            await UntilAsync(far, jobs, 0);
             await client.AskJetStreamAsync($"CONSUMER.DELETE.{jobs}.c");
             await CreateAsync(near, $"COPY_{near}", $$""" "sources":[{"name":"{{jobs}}"}], """);
             await PublishAsync(far, jobs);

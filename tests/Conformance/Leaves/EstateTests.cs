@@ -45,7 +45,12 @@ public sealed class Estate : Sites
                 ] }
                 {{Accounts("")}}
                 """));
-        await Task.WhenAll(Shop.WaitForLeavesAsync(2), Site.UntilAsync(async () => (await Hub.LeavesAsync("acc=ASKS")).Length == 1));
+        await Shop.WaitForLeavesAsync(2);
+        await Site.UntilAsync(async () => (await Hub.LeavesAsync("acc=ASKS")).Length == 1 && (await Kiosk.LeavesAsync("acc=ASKS")).Length == 1);
+
+        // Each region dials the other, and the answer to a request takes the other connection.
+        var (atHub, atEdge) = (await Hub.ConnectAsync("SYS"), await Edge.ConnectAsync("SYS"));
+        await Task.WhenAll(Site.SettleAsync(atHub, atEdge), Site.SettleAsync(atEdge, atHub));
     }
 
     public string ConfigureHub(bool hasOwnJetStream) => $$"""

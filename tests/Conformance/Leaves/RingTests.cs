@@ -17,6 +17,7 @@ public sealed class RingTests : Sites
         await Task.WhenAll(shop[0].StartAsync(Configure(shop[0], shop, regions)), shop[1].StartAsync(Configure(shop[1], shop, [regions[1], regions[0]])));
 
         await Site.UntilAsync(async () => (await Task.WhenAll(regions.Select(static region => region.LeavesAsync()))).Any(static leaves => leaves.Length == 2));
+        await Task.WhenAll(shop.Select(static site => site.WaitForLeavesAsync(1)));
         Assert.All(await ExchangeAsync([.. regions, .. shop]), static heard => Assert.Equal("0123", heard));
     }
 
@@ -48,7 +49,6 @@ public sealed class RingTests : Sites
         var clients = await Task.WhenAll(sites.Select(static site => site.ConnectAsync()));
         var news = Array.ConvertAll(clients, static client => client.Subscribe("news"));
         await SettleAsync(clients);
-        await Task.Delay(Timeouts.Silence, TestContext.Current.CancellationToken);
         foreach (var (index, client) in clients.Index())
         {
             client.Publish("news", Encoding.ASCII.GetBytes($"{index}"));
@@ -59,7 +59,14 @@ public sealed class RingTests : Sites
         return Array.ConvertAll(news, static one => string.Concat(Site.Take(one).Take(100).Order(StringComparer.Ordinal)));
     }
 
-    private static Task SettleAsync(NatsConnection[] clients) => Task.WhenAll(from one in clients from other in clients select Site.SettleAsync(one, other));
+    /// <summary>Twice: a mark between the servers of the shop takes their route, and says nothing of the way through the regions.</summary>
+    private static async Task SettleAsync(NatsConnection[] clients)
+    {
+        for (var round = 0; round < 2; round++)
+        {
+            await Task.WhenAll(from one in clients from other in clients select Site.SettleAsync(one, other));
+        }
+    }
 
     private async Task<Site[]> StartRegionsAsync()
     {

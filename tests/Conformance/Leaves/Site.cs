@@ -103,17 +103,20 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
 
     /// <summary>
     /// Waits until the server of <paramref name="publisher"/> knows the earlier subscriptions of <paramref name="subscriber"/>, and that has the earlier
-    /// messages of the publisher: both travel in order.
+    /// messages of the publisher: both travel in order. It takes two marks, since a new connection brings the subscriptions that exist in any order.
     /// </summary>
     public static async Task SettleAsync(NatsConnection publisher, NatsConnection subscriber)
     {
-        var mark = subscriber.Subscribe("mark." + UniqueName.Next("m"));
-        await UntilAsync(async () =>
+        for (var round = 0; round < 2; round++)
         {
-            publisher.Publish(mark.Subject, []);
-            return await mark.NextOrNullAsync(Pause) is not null;
-        });
-        subscriber.Unsubscribe(mark);
+            var mark = subscriber.Subscribe("mark." + UniqueName.Next("m"));
+            await UntilAsync(async () =>
+            {
+                publisher.Publish(mark.Subject, []);
+                return await mark.NextOrNullAsync(Pause) is not null;
+            });
+            subscriber.Unsubscribe(mark);
+        }
     }
 
     /// <summary>Asks until there is an answer without an error. Only for requests that may be repeated.</summary>

@@ -66,13 +66,17 @@ public sealed class TroubledRegionTests
         await regions["east", 2].KillAsync();
         await using RegionClient east = new(regions["east", 0]), west = new(regions["west", 0]);
         await UntilAsync(() => east.SucceedsAsync("$JS.API.STREAM.NAMES", ""));
-        await west.CreateAsync(Stream("far"));
+
+        // The west may have been connected to the killed server. Each change waits up to 3.5 seconds for the east, and a client's library only 5.
+        await east.BeKnownToAsync(west);
+        await UntilAsync(async () => await west.ErrorOfAsync("$JS.API.STREAM.CREATE.far", """{"name":"far","subjects":["far.>"]}""") == 0);
 
         await UntilAsync(() => east.SucceedsAsync("$JS.API.STREAM.INFO.far", ""));
         await regions["east", 0].WaitForLogAsync("The list of the streams of cluster west cannot be stored");
-        Assert.Equal(1ul, (await east.PublishAsync("far.a")).Seq);
-        await west.Js.DeleteStreamAsync("far", Token);
-        await UntilAsync(async () => !await east.Js.ListStreamNamesAsync(cancellationToken: Token).AnyAsync(Token));
+        Assert.Equal(1, (await east.AskAsync("far.a", "x")).GetProperty("seq").GetInt32());
+        Assert.Equal(0, await west.ErrorOfAsync("$JS.API.STREAM.DELETE.far"));
+        await UntilAsync(async () => (await east.AskAsync("$JS.API.STREAM.NAMES")) is var names
+            && !names.TryGetProperty("error", out _) && names.GetProperty("total").GetInt32() == 0);
     }
 
     [Fact]

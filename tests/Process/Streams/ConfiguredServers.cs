@@ -68,15 +68,19 @@ internal sealed class ConfiguredServers : IAsyncDisposable
     /// <summary>Waits until the publisher's server knows the earlier subscriptions of the subscriber, and that has the publisher's earlier messages.</summary>
     public static async Task SettleAsync(StreamClient publisher, StreamClient subscriber)
     {
-        var mark = subscriber.Connection.Subscribe("mark." + UniqueName.Next("m"));
-        await UntilAsync(
-            () =>
-            {
-                publisher.Connection.Publish(mark.Subject, []);
-                return Task.FromResult(mark.TakeOrNull());
-            },
-            static message => message is not null);
-        subscriber.Connection.Unsubscribe(mark);
+        // Two marks, since a new connection brings the subscriptions that exist in any order.
+        for (var round = 0; round < 2; round++)
+        {
+            var mark = subscriber.Connection.Subscribe("mark." + UniqueName.Next("m"));
+            await UntilAsync(
+                () =>
+                {
+                    publisher.Connection.Publish(mark.Subject, []);
+                    return Task.FromResult(mark.TakeOrNull());
+                },
+                static message => message is not null);
+            subscriber.Connection.Unsubscribe(mark);
+        }
     }
 
     /// <summary>The texts that have arrived.</summary>
