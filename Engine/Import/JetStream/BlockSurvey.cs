@@ -46,6 +46,12 @@ internal sealed class BlockSurvey
     /// <summary>Takes each message that the stream has.</summary>
     public Action<BlockRecord>? Kept { get; init; }
 
+    /// <summary>Takes the sequence of each record that is no tombstone, whether or not its message is gone.</summary>
+    public Action<ulong>? Seen { get; init; }
+
+    /// <summary>Whether another replica shows that a message was removed. It has still replaced the older ones of its subject.</summary>
+    public Func<ulong, bool>? IsRemoved { get; init; }
+
     /// <summary>Messages after this sequence are passed over.</summary>
     public ulong UpTo { get; init; } = ulong.MaxValue;
 
@@ -70,6 +76,10 @@ internal sealed class BlockSurvey
             {
                 _deleted.Add(tombstone.Sequence);
             }
+            else
+            {
+                Seen?.Invoke(block[place].Sequence);
+            }
         }
 
         for (var place = block.Count - 1; place >= 0; place--)
@@ -86,7 +96,7 @@ internal sealed class BlockSurvey
                 // A rollup holds even if its own message is gone.
                 _ = IsRolledUp(record);
             }
-            else if (IsOfCutBatch(record) || (IsRolledUp(record) | IsPurged(record)) || IsOverLimit(record))
+            else if (IsOfCutBatch(record) || (IsRolledUp(record) | IsPurged(record)) || IsOverLimit(record) || IsRemoved?.Invoke(record.Sequence) == true)
             {
                 _deleted.Add(record.Sequence);
             }

@@ -181,10 +181,11 @@ public sealed class StreamMessages
     /// <summary>Finds out which messages the stream has. Called once, before <see cref="Read"/>.</summary>
     /// <param name="config">The settings of the stream.</param>
     /// <param name="changes">Changes in a Raft log that the files may lack.</param>
-    internal void Settle(JsonElement config, LoggedChanges? changes = null)
+    /// <param name="isRemoved">Whether another replica shows that a message was removed.</param>
+    internal void Settle(JsonElement config, LoggedChanges? changes = null, Func<ulong, bool>? isRemoved = null)
     {
         _config = config;
-        if (_isIndexCurrent && changes is null or { IsEmpty: true })
+        if (_isIndexCurrent && isRemoved is null && changes is null or { IsEmpty: true })
         {
             (Count, Bytes) = (_index.Messages, _index.Bytes);
             return;
@@ -194,6 +195,7 @@ public sealed class StreamMessages
         {
             StoredTo = LastSequence,
             IgnoresRollups = _hasBlockIndexes,
+            IsRemoved = isRemoved,
         };
         if (changes is not null)
         {
@@ -232,16 +234,25 @@ public sealed class StreamMessages
     /// <param name="config">The settings of the stream.</param>
     /// <param name="changes">Changes in a Raft log that the files may lack.</param>
     /// <param name="matters">Judges a message.</param>
-    internal UInt128 Weigh(JsonElement config, LoggedChanges changes, Func<BlockRecord, bool> matters)
+    /// <param name="isRemoved">Whether another replica shows that a message was removed.</param>
+    /// <returns>The sum, and the same test for these files. A message that has left no trace in them may be lost, and does not count as removed.</returns>
+    internal (UInt128 Weight, Func<ulong, bool> IsRemoved) Weigh(
+        JsonElement config, LoggedChanges changes, Func<BlockRecord, bool> matters, Func<ulong, bool>? isRemoved)
     {
-        var weight = UInt128.Zero;
-        TryOut(changes, new BlockSurvey(config, CopyOfDeleted(), changes, cutBatchAt: 0)
+        var (weight, deleted, seen, kept) = (UInt128.Zero, CopyOfDeleted(), new SequenceBits(), new SequenceBits());
+        TryOut(changes, new BlockSurvey(config, deleted, changes, cutBatchAt: 0)
         {
-            Kept = record => weight += matters(record) ? record.Sequence : 0,
+            Seen = seen.Add,
+            Kept = record =>
+            {
+                kept.Add(record.Sequence);
+                weight += matters(record) ? record.Sequence : 0;
+            },
+            IsRemoved = isRemoved,
             StoredTo = LastSequence,
             IgnoresRollups = _hasBlockIndexes,
         });
-        return weight;
+        return (weight, sequence => !kept.Contains(sequence) && (sequence < _index.FirstSequence || deleted.Contains(sequence) || seen.Contains(sequence)));
     }
 
     /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>

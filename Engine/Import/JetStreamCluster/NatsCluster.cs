@@ -108,7 +108,8 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             && (retention == "workqueue" || consumer.Progress?.LastSent >= sequence));
 
     /// <summary>Whether all consumers that want a message have got past it and none waits for its ack, so that acks may have removed it.</summary>
-    private static bool IsConsumed(BlockRecord message, List<NatsConsumer> consumers)
+    /// <remarks>A message that no consumer wants stays in a work queue, and is not stored under retention by interest.</remarks>
+    private static bool IsConsumed(BlockRecord message, JsonElement stream, List<NatsConsumer> consumers)
     {
         var isWanted = false;
         foreach (var consumer in consumers)
@@ -126,7 +127,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             isWanted = true;
         }
 
-        return isWanted;
+        return isWanted || stream.Text("retention") == "interest";
     }
 
     private static bool Wants(JsonElement consumer, ReadOnlySpan<byte> subject)
@@ -226,12 +227,12 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
-            best = FindFullest(stream, best, copies, message => IsConsumed(message, consumers));
+            (best, var isRemoved) = FindFullest(stream, best, copies, message => IsConsumed(message, config, consumers));
             var log = LogFor(best, copies);
             var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report, note);
-            var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, consumers)), otherwise: null);
+            var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, config, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
-            best.Files.Messages.Settle(config, changes);
+            best.Files.Messages.Settle(config, changes, isRemoved);
         }
 
         return new NatsStream(stream.Account, stream.Name, assignment.Description, best?.Files.Messages, consumers)
@@ -246,21 +247,26 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     /// After a kill no file shows whether a missing block was emptied or lost, but another replica does. Each is brought to the end of the log, and the one
     /// that then has the most is taken. A replica that may have missed a deletion for good is left out.
     /// </summary>
-    private Copy<StreamFolder> FindFullest(
+    /// <returns>
+    /// The replica and, if it is not the furthest, the messages that the furthest shows as removed: the log has no removals by limits or acks. Those that
+    /// left no trace there are kept, since a loss is worse than a repeat.
+    /// </returns>
+    private (Copy<StreamFolder> Copy, Func<ulong, bool>? IsRemoved) FindFullest(
         AssignedStream stream, Copy<StreamFolder> furthest, List<Copy<StreamFolder>> copies, Func<BlockRecord, bool> isConsumed)
     {
         var (config, files) = (stream.Assignment.Description.Config, furthest.Files.Messages);
         var rivals = copies.FindAll(copy => files.MayLackMessagesOf(copy.Files.Messages) && LogFor(copy, copies)?.Covers(copy.Log) == true);
-        if (rivals.Count == 0 || TryOut(furthest) is not { } first)
+        if (rivals.Count == 0 || TryOut(furthest, isRemoved: null) is not { } first)
         {
-            return furthest;
+            return (furthest, null);
         }
 
-        return rivals.Select(TryOut).OfType<Trial>().Where(trial => trial.End == first.End).Prepend(first)
+        var fullest = rivals.Select(rival => TryOut(rival, first.IsRemoved)).OfType<Trial>().Where(trial => trial.End == first.End).Prepend(first)
             .MaxBy(trial => (trial.Weight, !trial.Copy.Files.Messages.SeemsDamaged(config)))!.Copy;
+        return (fullest, fullest == furthest ? null : first.IsRemoved);
 
         // Null if the log cannot be replayed without a loss. The real replay reports that.
-        Trial? TryOut(Copy<StreamFolder> copy)
+        Trial? TryOut(Copy<StreamFolder> copy, Func<ulong, bool>? isRemoved)
         {
             var isDamaged = false;
             var replay = new StreamReplay(
@@ -268,11 +274,21 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             try
             {
                 var changes = replay.Run(isConsumed);
-                return isDamaged ? null
-                    : new Trial(copy, changes.LastSequence, copy.Files.Messages.Weigh(config, changes, replay.Matters(isConsumed, files.LastTimestamp)));
+                if (isDamaged)
+                {
+                    return null;
+                }
+
+                var found = copy.Files.Messages.Weigh(config, changes, replay.Matters(isConsumed, files.LastTimestamp), isRemoved);
+                return new Trial(copy, changes.LastSequence, found.Weight, found.IsRemoved);
             }
             catch (InvalidDataException)
             {
+                return null;
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && copy != furthest)
+            {
+                note($"Stream {stream.Account} > {stream.Name}: its replica in {copy.Server.Name} is not compared with the others: {exception.Message}");
                 return null;
             }
         }
@@ -338,8 +354,8 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         }
     }
 
-    /// <summary>A replica after the replay of the log: its last sequence, and the measure of its messages.</summary>
-    private sealed record Trial(Copy<StreamFolder> Copy, ulong End, UInt128 Weight);
+    /// <summary>A replica after the replay of the log: its last sequence, the measure of its messages, and those that it shows as removed.</summary>
+    private sealed record Trial(Copy<StreamFolder> Copy, ulong End, UInt128 Weight, Func<ulong, bool> IsRemoved);
 
     /// <summary>The files and the log that one server has of a stream or a consumer.</summary>
     private sealed record Copy<T>(NatsDirectory Server, T Files, DateTimeOffset Created, RaftLog? Log)

@@ -113,6 +113,55 @@ public sealed class NatsClusterTests
         Assert.Equal("ahead", Read(ahead, behind).Single().Server);
     }
 
+    /// <summary>Message 5 has replaced the older values, and was deleted. A replay on the other replica cannot see that order.</summary>
+    [Fact]
+    public void ValueThatWasReplaced_DoesNotComeBackFromAReplicaThatLags()
+    {
+        const string Settings = """ "max_msgs_per_subject":1 """;
+        var (ahead, behind) = (InBlocks("ahead", indexed: 2, Settings), InBlocks("behind", indexed: 2, Settings));
+        ahead.With("msgs/4.blk", [.. BlockOf(4, 4, 5), .. Stored(4, 6, "b")]).WithIndex(4, (6, 5), (6, 5), (6, 5), (6, 6));
+        ahead.With("msgs/5.blk", Stored(5, 7, "c"));
+        Remove(ahead, "1.blk", "2.blk", "3.blk");
+        Log(ahead, "SG", term: 1, Message(4), Message(5), Message(6, "b"), Entry(Operation.DeleteMessage, """{"seq":5}"""), Message(7, "c"));
+        Assert.Equal([6, 7], SequencesOf(Read(ahead, behind).Single(), _damage.Add));
+        Assert.Empty(_damage);
+    }
+
+    /// <summary>No log shows why message 1 is gone, as after a limit that was raised again, or the ack of a consumer that was deleted.</summary>
+    [Theory]
+    [InlineData(false, "ahead")]
+    [InlineData(true, "behind")]
+    public void MessageThatTheFurthestReplicaHasRemoved_StaysAway(bool hasLostABlock, string chosen)
+    {
+        var ahead = InBlocks("ahead", indexed: 2).With("msgs/4.blk", BlockOf(4, 4, 5)).WithIndex(4, (2, 1), (2, 2));
+        Remove(ahead, hasLostABlock ? ["1.blk", "3.blk"] : ["1.blk"]);
+        Log(ahead, "SG", term: 1, Message(4), Message(5));
+        var stream = Read(ahead, InBlocks("behind", indexed: 2)).Single();
+        Assert.Equal([2, 3, 4, 5], SequencesOf(stream, _damage.Add));
+        Assert.Equal((chosen, 4), (stream.Server, stream.Messages!.Count));
+        Assert.Empty(_damage);
+    }
+
+    /// <summary>Such a message is in the log, and each replica passes over it.</summary>
+    [Fact]
+    public void MessageWithoutInterest_DoesNotMakeAReplicaTheFullerOne()
+    {
+        const string Settings = """ "retention":"interest" """;
+        var ahead = InBlocks("ahead", indexed: 2, Settings).With("msgs/6.blk", BlockOf(6, 6));
+        Log(ahead, "SG", term: 1, Message(4), Message(5), Message(6));
+        Assert.Equal("ahead", Read(ahead, InBlocks("behind", indexed: 2, Settings)).Single().Server);
+    }
+
+    [Fact]
+    public void ReplicaThatCannotBeRead_IsLeftOutOfTheComparison()
+    {
+        var (ahead, behind) = (InBlocks("ahead", indexed: 2).With("msgs/4.blk", BlockOf(4, 4, 5)), InBlocks("behind", indexed: 2));
+        Log(ahead, "SG", term: 1, Message(4), Message(5));
+        behind.Unreadable = $"{NatsFiles.Stream}/msgs/1.blk";
+        Assert.Equal([1, 2, 3, 4, 5], SequencesOf(Read(ahead, behind).Single(), _damage.Add));
+        Assert.Contains("behind is not compared", Assert.Single(_notes), StringComparison.Ordinal);
+    }
+
     /// <summary>One server has applied a deletion and dropped it from its log. The other one has it only there.</summary>
     [Fact]
     public void OfLogsThatEndAlike_ThatBesideTheChosenFilesIsRead()

@@ -22,6 +22,9 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
     /// <summary>The time at which the files are read.</summary>
     public long Now { get; set; }
 
+    /// <summary>A file whose reads fail, as on a bad sector.</summary>
+    public string? Unreadable { get; set; }
+
     public static byte[] Numbers(params ulong[] numbers)
     {
         using var bytes = new MemoryStream();
@@ -90,5 +93,6 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
             .Select(static file => new StoreEntry(file.Parts[0], file.Parts.Length > 1, file.Length)).DistinctBy(static entry => entry.Name),
     ];
 
-    public void Read(string path, long offset, Span<byte> target) => Files[path].AsSpan((int)offset, target.Length).CopyTo(target);
+    public void Read(string path, long offset, Span<byte> target) =>
+        (path == Unreadable ? throw new IOException("Input/output error") : Files[path]).AsSpan((int)offset, target.Length).CopyTo(target);
 }
