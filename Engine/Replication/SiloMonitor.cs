@@ -56,7 +56,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
 
     public void OnHeartbeat(SiloNumber from, Heartbeat heartbeat)
     {
-        services.Lagging.OnHeartbeat(from, heartbeat.Lagging);
+        services.Lagging.OnHeartbeat(from, heartbeat.Lagging, services.Now);
         services.Liveness.OnSent(from, heartbeat.Sent);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);

@@ -46,7 +46,8 @@ internal sealed class ServerReplicas : IServerReplicas
     public bool HasCurrentMetadata => _host.IsFormed && _host.Metadata.IsCurrent;
 
     public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp
-        || (HasCurrentMetadata && _host.Services.Lagging.HasHeardAll(_host.Services.Now) && !_host.Services.Lagging.FindOwn().Any(SeemsWell)
+        || (HasCurrentMetadata && _host.Services.Lagging.HasHeardAll(_host.Services.Now)
+            && !_host.Services.Lagging.FindOwn(_host.Services.Now).Any(SeemsWell)
             && FindTroubles().All(static one => one.Trouble is not (ReplicaTrouble.Behind or ReplicaTrouble.NoRoom)));
 
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>

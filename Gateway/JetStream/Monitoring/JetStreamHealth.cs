@@ -55,7 +55,11 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
             }
         }
 
-        return [.. replicas.FindTroubles().Where(one => IsAskedFor(one.Stream)).Select(static one => Describe(ChannelKey.Parse(one.Stream.Name), one.Trouble))];
+        // Just after a start, only the leaders know which replicas lag.
+        var troubles = replicas.FindTroubles().Where(one => IsAskedFor(one.Stream)).ToList();
+        return troubles.Count == 0 && account.Length == 0 && !replicas.HasCaughtUp
+            ? [new("JETSTREAM", "JetStream has not caught up with the leaders of its streams yet")]
+            : [.. troubles.Select(static one => Describe(ChannelKey.Parse(one.Stream.Name), one.Trouble))];
 
         bool IsAskedFor(StreamSettings stream) =>
             ChannelKey.Parse(stream.Name) is var key && (account.Length == 0 || key.Account == account) && (name.Length == 0 || key.Name == name);

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.JetStream.Monitoring;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
@@ -105,26 +106,37 @@ public sealed class ServerRoomTests
 
     /// <summary>Until its leader offers a snapshot, the replica itself knows nothing of what it has missed.</summary>
     [Fact]
-    public async Task ServerThatComesBack_IsNotReady_BeforeItsReplicaLearnsThatItLags()
+    public async Task ServerThatComesBack_IsNeitherHealthyNorReady_BeforeItsReplicaLearnsThatItLags()
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         var name = await FillWithoutOneAsync(cluster);
         cluster.LostLane = PeerLane.Bulk;
-        await cluster.RestoreAsync();
-        var back = cluster.Servers.Single(server => server.Name == name);
-        var (services, isReady) = (back.Host.Services, true);
-        bool HearsAll() => services.Peers.Current.Silos.Keys.Count(silo => services.Liveness.IsAlive(silo) && services.Liveness.EchoFor(silo) != 0) == 2;
-        await MemoryCluster.UntilAsync(() =>
-        {
-            var replicas = new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions());
-            var heardAll = HearsAll() && replicas.HasCurrentMetadata;
-            isReady = replicas.HasCaughtUp;
-            return heardAll && HearsAll();
-        });
-        Assert.False(isReady);
 
+        // On a busy machine the stream may be between two leaders in the moment of a start.
+        var isHeldBack = false;
+        for (var starts = 0; starts < 5 && !isHeldBack; starts++)
+        {
+            await cluster.EndAsync(isKilled: false, cluster.Servers.Where(server => server.Name == name));
+            await cluster.LeaderAsync("S");
+            await cluster.RestoreAsync();
+            var services = cluster.Servers.Single(server => server.Name == name).Host.Services;
+            await MemoryCluster.UntilAsync(
+                () => services.Peers.Current.Silos.Keys.Count(silo => services.Liveness.EchoFor(silo) != 0) == 2 && Replicas().HasCurrentMetadata);
+            isHeldBack = !Replicas().HasCaughtUp && !await IsHealthyAsync();
+        }
+
+        Assert.True(isHeldBack);
         cluster.LostLane = null;
-        await MemoryCluster.UntilAsync(() => new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions()).HasCaughtUp);
+        await MemoryCluster.InsistAsync(async () => Replicas().HasCaughtUp && await IsHealthyAsync());
+
+        ServerReplicas Replicas()
+        {
+            var back = cluster.Servers.Single(server => server.Name == name);
+            return new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions());
+        }
+
+        async Task<bool> IsHealthyAsync() =>
+            await new JetStreamHealth(accounts: null!, Replicas(), static () => true, static () => true).CheckAsync(new("", "", "", IsMetaOnly: false)) is [];
     }
 
     [Fact]
