@@ -20,9 +20,14 @@ internal sealed class Tickets
 
     private readonly Lock _gate = new();
     private readonly List<Call> _calls = [];
+
+    /// <summary>Outlasts renewals. Without it a caller could choose an id with the hash of an honest server, and so keep its calls.</summary>
+    private readonly byte[] _holderKey;
     private byte[] _key = NewKey();
     private long _round;
     private int _tidyAt = FewCalls;
+
+    public Tickets() => _holderKey = SHA256.HashData(_key);
 
     /// <summary>Returns the ticket of a server whose login holds now. Its calls under earlier tickets go on.</summary>
     public Guid Issue(string serverId)
@@ -97,8 +102,6 @@ internal sealed class Tickets
         ended.ForEach(static call => call.Socket.Reset());
     }
 
-    private static int HolderOf(string serverId) => BinaryPrimitives.ReadInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(serverId)));
-
     private static byte[] NewKey() => Chance.SecretBytes(HMACSHA256.HashSizeInBytes);
 
     private static bool IsClosed(Call call)
@@ -113,6 +116,8 @@ internal sealed class Tickets
             return true;
         }
     }
+
+    private int HolderOf(string serverId) => BinaryPrimitives.ReadInt32LittleEndian(HMACSHA256.HashData(_holderKey, Encoding.UTF8.GetBytes(serverId)));
 
     private Guid Sign(int holder)
     {

@@ -77,17 +77,20 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
         Assert.False(await IsGreetedAsync(honest));
     }
 
-    [Fact]
-    public async Task RenewedTickets_EndTheCallsToServersThatGetNoNewOne()
+    /// <summary>A server chooses its own id. The hashes of the second pair by SHA-256 begin with the same four bytes.</summary>
+    [Theory]
+    [InlineData("honest", "retired")]
+    [InlineData("N136461", "N142283")]
+    public async Task RenewedTickets_EndTheCallsToServersThatGetNoNewOne(string honestId, string retiredId)
     {
         var time = new FakeTimeProvider();
         var authenticator = NewPortAuthenticator(user: null, time);
         _port.Start(caller => _ = HoldAsync(caller));
-        using var honest = await OpenAsync("honest");
-        using var retired = await OpenAsync("retired");
+        using var honest = await OpenAsync(honestId);
+        using var retired = await OpenAsync(retiredId);
 
         authenticator.RenewTickets();
-        authenticator.IssueTicket("honest");
+        authenticator.IssueTicket(honestId);
         time.Advance(TimeSpan.FromSeconds(5));
         await honest.SendAllAsync(Welcome);
         await Assert.ThrowsAnyAsync<Exception>(async () => await retired.SendAllAsync(Welcome));

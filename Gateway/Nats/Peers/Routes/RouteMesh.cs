@@ -486,12 +486,13 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         // A reload may have ended the login since the CONNECT, while this was not yet one of the routes that it checks.
-        if (route.Login is { } login && !route.IsSolicited && !RouteAuthenticator.Accepts(_options, login))
+        var (checkedOptions, checkedTls) = (_options, _tls);
+        if (HasEndedLogin(route))
         {
             return Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
         }
 
-        if (!IsTrusted(route) || (route.GreetedUnder is { } greetedUnder && HasSentEndedLogin(route, greetedUnder, _options)))
+        if (HasLostTrust(route))
         {
             // The dialer tries again only if it knows that a server has answered.
             route.Remote = info;
@@ -510,13 +511,16 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         route.Remote = info;
-        RouteConnection? other;
+        RouteConnection? other = null;
         RouteConnection[] known;
-        RouteVerdict verdict;
+        RouteVerdict? verdict;
         lock (_gate)
         {
             known = [.. _table.Routes];
-            verdict = _table.Admit(route, out other);
+
+            // A reload since the checks above has not seen this route either.
+            var isReloaded = !ReferenceEquals(checkedOptions, _options) || checkedTls != _tls;
+            verdict = isReloaded && (HasEndedLogin(route) || HasLostTrust(route)) ? null : _table.Admit(route, out other);
             if (verdict == RouteVerdict.Registered)
             {
                 Join(route, other);
@@ -525,6 +529,8 @@ public sealed partial class RouteMesh : IClusterName
 
         switch (verdict)
         {
+            case null:
+                return Drop(route, ClosedReason.RouteRemoved);
             case RouteVerdict.Registered:
                 LogRegistered(_logger, route, info.ServerId);
                 LogInterestSent(_logger, route);
@@ -587,6 +593,12 @@ public sealed partial class RouteMesh : IClusterName
         await Task.Delay(DrainTime, _time);
         replaced.CloseAfterFlush(ClosedReason.DuplicateRoute);
     }
+
+    private bool HasEndedLogin(RouteConnection route) => route is { Login: { } login, IsSolicited: false } && !RouteAuthenticator.Accepts(_options, login);
+
+    /// <summary>Whether a reload since the greeting has ended the other server's certificate, or the password that it was sent.</summary>
+    private bool HasLostTrust(RouteConnection route) =>
+        !IsTrusted(route) || (route.GreetedUnder is { } greetedUnder && HasSentEndedLogin(route, greetedUnder, _options));
 
     /// <summary>Whether the present settings of TLS accept the other server's certificate, or its lack of one.</summary>
     private bool IsTrusted(RouteConnection route) => route.Tls is { } peer ? _tls?.Keeps(peer) != false : !_options.RequiresTls;

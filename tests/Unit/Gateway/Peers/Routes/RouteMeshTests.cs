@@ -5,6 +5,7 @@ using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -140,6 +141,21 @@ public sealed class RouteMeshTests
         Assert.Equal(stays, dialed.TakeLines().Any(static line => line.Contains("renewed", StringComparison.Ordinal)));
         Assert.Equal(stays ? null : ClosedReason.RouteRemoved, dialed.Route.ClosedReason);
         Assert.Equal(stays ? ProtocolError.None : ProtocolError.Rejected, mesh.OnInfo(slow.Route, FakeRoute.Info("B")));
+    }
+
+    /// <summary>This server logs that it takes the caller's cluster name after it has checked the login, and before it registers the route.</summary>
+    [Fact]
+    public void LastRoundOfAChangeOfPassword_ShutsOutARouteThatIsJustBeingRegistered()
+    {
+        var log = new LogHook();
+        var mesh = NewMesh(Switching with { Name = null, OtherPassword = "old" }, log);
+        using var retired = new FakeRoute(_router);
+        retired.Route.Login = new RouteConnect { User = "u", Password = "old" };
+        log.Next = () => mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        Assert.Equal(ProtocolError.Rejected, mesh.OnInfo(retired.Route, FakeRoute.Info("A")));
+        Assert.Equal("renewed", _extension.Ticket);
+        Assert.Empty(mesh.Routes);
     }
 
     [Fact]
@@ -497,7 +513,7 @@ public sealed class RouteMeshTests
         return route;
     }
 
-    private RouteMesh NewMesh(ClusterOptions? cluster = null)
+    private RouteMesh NewMesh(ClusterOptions? cluster = null, ILogger<RouteMesh>? log = null)
     {
         cluster ??= new ClusterOptions { Name = "east" };
         var options = new GatewayOptions { Cluster = cluster, ServerName = "me" };
@@ -510,11 +526,28 @@ public sealed class RouteMeshTests
             _urls,
             _extension,
             _time,
-            NullLogger<RouteMesh>.Instance,
+            log ?? NullLogger<RouteMesh>.Instance,
             "mine",
             _turn);
         mesh.ServerHeardOf += url => _heardOf.Add($"{url.Address} {url.User}");
         return mesh;
+    }
+
+    private sealed class LogHook : ILogger<RouteMesh>
+    {
+        /// <summary>Runs once, at the next line.</summary>
+        public Action? Next { get; set; }
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            (var next, Next) = (Next, null);
+            next?.Invoke();
+        }
     }
 
     private sealed class Turn : IResponderLease
