@@ -238,13 +238,14 @@ public sealed partial class ServerProcess : IAsyncDisposable
     {
         while (await output.ReadLineAsync() is { } line)
         {
-            Record(line);
-            Launch.Logged?.Invoke(line);
+            // First, since a test that waits for this line may signal the process at once.
             if (_processId == 0 && LogLine().Match(line) is { Success: true } match)
             {
                 Volatile.Write(ref _processId, int.Parse(match.Groups["id"].Value, CultureInfo.InvariantCulture));
             }
 
+            Record(line);
+            Launch.Logged?.Invoke(line);
             var isReadyLine = line.Contains(StreamingReady, StringComparison.Ordinal) || line.EndsWith(Listening, StringComparison.Ordinal)
                 || line.Contains(ListeningAsJson, StringComparison.Ordinal);
             if (isReadyLine && ++_readyLines == (Launch.IsStreaming ? 2 : 1))

@@ -27,15 +27,15 @@ public sealed class LateServerTests
                 """,
         });
         await Task.WhenAll(cluster["a"].StartAsync(), cluster["b"].StartAsync());
-        await ConnectDeviceAsync(mqttPort);
+        await UntilAsync(() => TryConnectDeviceAsync(mqttPort));
         await using var connection = await ServerCluster.ConnectAsync(cluster["a"]);
-        Assert.Contains("\"seq\":1", (await connection.RequestAsync("trips.a", "first"u8)).Text, StringComparison.Ordinal);
+        await UntilAsync(() => TryStoreAsync(connection, "trips.a"));
         string[] streams = ["$FORWARD", "$MQTT_log", "$MQTT_rmsgs", "$MQTT_sessions"];
-        Assert.All(await Task.WhenAll(streams.Select(stream => CountReplicasAsync(connection, stream))), static replicas => Assert.Equal(2, replicas));
+        await Task.WhenAll(streams.Select(stream => UntilAsync(async () => await CountReplicasAsync(connection, stream) == 2)));
 
         await cluster["c"].StartAsync();
         await cluster["c"].Process.WaitForPageAsync("/jsz", page => page.GetProperty("streams").GetInt32() >= streams.Length);
-        Assert.All(await Task.WhenAll(streams.Select(stream => CountReplicasAsync(connection, stream))), static replicas => Assert.Equal(3, replicas));
+        await Task.WhenAll(streams.Select(stream => UntilAsync(async () => await CountReplicasAsync(connection, stream) == 3)));
     }
 
     [Fact]
@@ -48,13 +48,14 @@ public sealed class LateServerTests
         var (a, b) = (cluster["a"], cluster["b"]);
         await using var connection = await ServerCluster.ConnectAsync(a);
         await StreamApi.CreateAsync(connection, "ALL", replicas: 3);
-        using var created = await StreamApi.AskAsync(connection, "STREAM.CREATE.ON_B", new { name = "ON_B", placement = new { tags = (string[])["b"] } });
-        await connection.RequestAsync("ON_B", "kept"u8);
+        using var created = await StreamApi.AskAsync(
+            connection, "STREAM.CREATE.ON_B", new { name = "ON_B", max_msgs = 1, placement = new { tags = (string[])["b"] } });
+        await UntilAsync(() => TryStoreAsync(connection, "ON_B"));
 
         await b.KillAsync();
         Directory.Move(b.DataDirectory, directory.File("unmounted"));
         b.Begin();
-        await b.Process.WaitForLogAsync(Waiting);
+        await Task.WhenAll(b.Process.WaitForLogAsync(Waiting), b.Process.WaitForLogAsync("Server is ready"));
         await AssertUnhealthyAsync(b);
 
         await b.KillAsync();
@@ -107,18 +108,41 @@ public sealed class LateServerTests
     private static async Task<int> CountReplicasAsync(NatsConnection connection, string stream)
     {
         using var info = await StreamApi.AskAsync(connection, "STREAM.INFO." + stream, request: null);
-        return info.RootElement.GetProperty("config").GetProperty("num_replicas").GetInt32();
+        return info.RootElement.TryGetProperty("config", out var config) ? config.GetProperty("num_replicas").GetInt32() : 0;
     }
 
-    /// <summary>Connects a device of MQTT 3.1.1, for which the server makes its streams.</summary>
-    private static async Task ConnectDeviceAsync(int port)
+    private static async Task UntilAsync(Func<Task<bool>> isSo)
+    {
+        using var limit = new CancellationTokenSource(Timeouts.Long);
+        while (!await isSo())
+        {
+            await Task.Delay(100, limit.Token);
+        }
+    }
+
+    /// <summary>A publish in doubt gets no answer, so its message may be stored though this is false.</summary>
+    private static async Task<bool> TryStoreAsync(NatsConnection connection, string subject)
+    {
+        try
+        {
+            var answer = await connection.RequestAsync(subject, "kept"u8, TimeSpan.FromSeconds(3));
+            return !answer.IsNoResponders && !answer.Text.Contains("\"error\"", StringComparison.Ordinal);
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Connects a device of MQTT 3.1.1, for which the server makes its streams. It is refused while that fails.</summary>
+    private static async Task<bool> TryConnectDeviceAsync(int port)
     {
         using var device = new TcpClient();
         await device.ConnectAsync("127.0.0.1", port, TestContext.Current.CancellationToken);
         byte[] connect = [0x10, 13, 0, 4, .. "MQTT"u8, 4, 2, 0, 60, 0, 1, (byte)'d'];
         await device.GetStream().WriteAsync(connect, TestContext.Current.CancellationToken);
         var answer = new byte[4];
-        await device.GetStream().ReadExactlyAsync(answer, TestContext.Current.CancellationToken);
-        Assert.Equal([0x20, 2, 0, 0], answer);
+        var count = await device.GetStream().ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, TestContext.Current.CancellationToken);
+        return count == answer.Length && answer is [0x20, 2, 0, 0];
     }
 }

@@ -1,3 +1,4 @@
+using Bayou.ProcessTests.Takeover;
 using Bayou.TestKit.Nats;
 using Xunit;
 
@@ -35,7 +36,10 @@ public sealed class ServerLimitTests : IAsyncDisposable
 
         await client.Connection.AskJetStreamAsync("STREAM.DELETE.A");
         await client.CreateAsync("RING", "\"max_bytes\":100000,");
-        Assert.Equal([0, 0, 0, 0, 0, InsufficientResources], await PublishAsync(client, "RING", "RING", "RING", "RING", "RING", "B"));
+
+        // The answer to a deletion does not wait for the replica to give its room back.
+        await Client.UntilAsync(async () => await PublishAsync(client, "RING") is [0]);
+        Assert.Equal([0, 0, 0, 0, InsufficientResources], await PublishAsync(client, "RING", "RING", "RING", "RING", "B"));
     }
 
     /// <summary>Publishes one message to each stream, and returns the error codes; 0 for a message that is stored.</summary>

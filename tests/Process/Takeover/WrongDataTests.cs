@@ -229,6 +229,8 @@ public sealed class WrongDataTests
         await using var client = await NatsConnection.ConnectAsync(site.Port);
         var stream = $$"""{"name":"OWN","allow_msg_ttl":true,"num_replicas":{{replicas}} }""";
         await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.OWN", stream))?.TryGetProperty("error", out _) == false);
-        await client.StoreAsync("OWN", "one coffee");
+
+        // A publish in doubt gets no answer, and no test counts the messages.
+        await Client.UntilAsync(async () => (await client.TryAsync("OWN", "one coffee"))?.TryGetProperty("error", out _) == false);
     }
 }
