@@ -16,6 +16,7 @@ public readonly record struct Hash128(ulong Lower, ulong Upper)
     /// <summary>Whether this is the default, which stands for no hash.</summary>
     public bool IsZero => (Lower | Upper) == 0;
 
+    /// <summary>Checkpoints and the indexes of segments hold these hashes, so they must not change.</summary>
     public static Hash128 Of(ReadOnlySpan<byte> bytes)
     {
         Span<byte> hash = stackalloc byte[Bytes];

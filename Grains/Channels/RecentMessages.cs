@@ -17,9 +17,6 @@ internal sealed class RecentMessages
     private readonly Dictionary<Hash128, long> _timestamps = [];
     private readonly Queue<(Hash128 Id, long Timestamp)> _inOrder = new();
 
-    /// <summary>Hash of the id that a publisher gave its message: a hash, as the id may be long.</summary>
-    public static Hash128 IdOf(in Record record) => Hash128.Of(record.MessageId);
-
     /// <summary>Whether a message of this id was stored at or after <paramref name="since"/>, in Unix nanoseconds.</summary>
     public bool Contains(Hash128 id, long since) => _timestamps.TryGetValue(id, out var timestamp) && timestamp >= since;
 
@@ -42,7 +39,7 @@ internal sealed class RecentMessages
         {
             if (!record.MessageId.IsEmpty)
             {
-                Add(IdOf(record), batch.Timestamp);
+                Add(Hash128.Of(record.MessageId), batch.Timestamp);
             }
         }
     }

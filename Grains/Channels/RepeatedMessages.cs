@@ -39,7 +39,7 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
     }
 
     /// <summary>Whether a message, to be stored at <paramref name="timestamp"/>, repeats an earlier one.</summary>
-    public bool Contains(in Record record, long timestamp) => !record.MessageId.IsEmpty && RecentMessages.IdOf(record) is var id
+    public bool Contains(in Record record, long timestamp) => !record.MessageId.IsEmpty && Hash128.Of(record.MessageId) is var id
         && (_proposed.Contains(id) || recent.Contains(id, timestamp - (IdSeconds * 1_000_000_000L)));
 
     /// <summary>Notes the id of a message that is proposed. That of a refused one must stay free for its retry.</summary>
@@ -47,7 +47,7 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
     {
         if (!record.MessageId.IsEmpty)
         {
-            _proposed.Add(RecentMessages.IdOf(record));
+            _proposed.Add(Hash128.Of(record.MessageId));
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
     {
         foreach (var record in batch)
         {
-            _proposed.Remove(RecentMessages.IdOf(record));
+            _proposed.Remove(Hash128.Of(record.MessageId));
         }
     }
 }

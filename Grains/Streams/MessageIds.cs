@@ -47,20 +47,17 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     /// <summary>When the newest message with an id was stored, in Unix nanoseconds.</summary>
     public long NewestTimestamp { get; private set; }
 
-    /// <summary>The hash of an id. The indexes of segments hold these, so it must not change.</summary>
-    public static Hash128 HashOf(ReadOnlySpan<byte> id) => Hash128.Of(id);
-
     /// <summary>The newest message of an id; false if there is none in the window.</summary>
     public bool TryFind(ReadOnlySpan<byte> id, out ulong sequence)
     {
-        var slot = _slots.Length == 0 ? 0 : _slots[SlotOf(HashOf(id))];
+        var slot = _slots.Length == 0 ? 0 : _slots[SlotOf(Hash128.Of(id))];
         sequence = slot == 0 ? 0 : EntryOf(slot).Sequence;
         return slot != 0 || _older?.TryFind(id, out sequence) == true;
     }
 
     public void Add(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
     {
-        Load(HashOf(id), sequence, timestamp);
+        Load(Hash128.Of(id), sequence, timestamp);
         if (_count > _slots.Length / 2)
         {
             BuildTable();

@@ -38,7 +38,7 @@ internal sealed partial class StreamTail
         {
             var headers = PublishHeaders.Read(record.Headers);
             var subject = SubjectOf(record);
-            var isRepeated = !record.MessageId.IsEmpty && !ids.Add(MessageIds.HashOf(record.MessageId));
+            var isRepeated = !record.MessageId.IsEmpty && !ids.Add(Hash128.Of(record.MessageId));
             var verdict = isRepeated ? new(0, PublishRefusal.DuplicateInBatch)
                 : JudgeAfter(written, record, headers, last) ?? Judge(record, headers, last, count, size, now, place: 0);
             if (verdict is not null)

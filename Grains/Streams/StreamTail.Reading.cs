@@ -178,7 +178,7 @@ internal sealed partial class StreamTail
             {
                 if (!record.MessageId.IsEmpty)
                 {
-                    index.AddId(MessageIds.HashOf(record.MessageId), record.Sequence, batch.Timestamp);
+                    index.AddId(Hash128.Of(record.MessageId), record.Sequence, batch.Timestamp);
                 }
 
                 if (!record.IsSkipped)
@@ -267,7 +267,7 @@ internal sealed partial class StreamTail
                 {
                     if (batch.Timestamp >= since && !record.MessageId.IsEmpty && record.Sequence >= range.First && record.Sequence <= range.Last)
                     {
-                        ids.Load(MessageIds.HashOf(record.MessageId), record.Sequence, batch.Timestamp);
+                        ids.Load(Hash128.Of(record.MessageId), record.Sequence, batch.Timestamp);
                     }
                 }
             }

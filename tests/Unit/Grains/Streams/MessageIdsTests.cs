@@ -1,4 +1,5 @@
 using Bayou.Grains.Streams;
+using Bayou.Storage;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
@@ -40,7 +41,7 @@ public sealed class MessageIdsTests
         var ids = new MessageIds(capacity: 9_000);
         for (var id = 1; id <= 10_000; id++)
         {
-            ids.Load(MessageIds.HashOf(BitConverter.GetBytes(id)), (ulong)id, timestamp: 1);
+            ids.Load(Hash128.Of(BitConverter.GetBytes(id)), (ulong)id, timestamp: 1);
         }
 
         ids.BuildTable();
