@@ -42,9 +42,12 @@ internal sealed partial class HostChannelService
 
     /// <summary>Stores a batch; served once the stream has stored or refused its messages.</summary>
     public async Task<ServiceReply> StoreAsync(string channel, byte[] batch) =>
-        await PublishHereAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
-            ? ServiceReply.Served
-            : ServiceReply.Elsewhere(null);
+        await PublishHereAsync(new ChannelName(channel), new BatchBytes(batch)) switch
+        {
+            { Error: null } => ServiceReply.Served,
+            { Retry: PublishRetry.No } => ServiceReply.Served with { IsRefused = true },
+            _ => ServiceReply.Elsewhere(null),
+        };
 
     public Task<ServiceReply> PutConsumerAsync(string channel, ConsumerSettings consumer) => ChangeAsync(channel, replica =>
         ConsumersOf(replica).PutAsync(consumer, ConsumerIntent.CreateOrUpdate));

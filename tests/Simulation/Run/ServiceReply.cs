@@ -18,6 +18,9 @@ public readonly record struct ServiceReply(bool IsServed, SubscribeResult? Resul
     /// <summary>All messages of a stream.</summary>
     public StreamScan? Scan { get; init; }
 
+    /// <summary>Whether a batch is not stored, and has used up its number.</summary>
+    public bool IsRefused { get; init; }
+
     public static ServiceReply Served { get; } = new(IsServed: true);
 
     public static ServiceReply Elsewhere(string? leader) => new(IsServed: false, Leader: leader);

@@ -53,6 +53,23 @@ internal sealed class ServiceCalls(string name, RunServices services, Random ran
         }
     }
 
+    /// <summary>Stores a batch. After a refusal it is built again with the next number, as a gateway does when its client repeats a publish.</summary>
+    public void Store(string what, string channel, Func<byte[]> build, Action stored)
+    {
+        var batch = build();
+        Ask($"store {what}", silo => silo.StoreAsync(channel, [.. batch]), reply =>
+        {
+            if (reply.IsRefused)
+            {
+                services.Loop.Schedule(LongestBackOff * random.NextDouble(), () => Store(what, channel, build, stored));
+            }
+            else
+            {
+                stored();
+            }
+        });
+    }
+
     private TimeSpan Delay()
     {
         var conditions = services.Cluster.Network.Conditions;

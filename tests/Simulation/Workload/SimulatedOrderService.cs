@@ -136,10 +136,15 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
 
         // The low keys are the hot ones.
         var key = Math.Min(random.Next(_keys.Length), random.Next(_keys.Length));
-        var builder = new RecordBatchBuilder(RecordEncryption.None);
-        builder.Add(NewRecord.Of(Encoding.ASCII.GetBytes($"{Name}.{key}"), [], [], [], Payload.Of(new Value(key, ++_keys[key].Published), maxBytes: 32)));
-        var batch = builder.Build(_origin, ++_batches);
-        _calls.Ask("store a job", silo => silo.StoreAsync(Channel, batch.ToArray()), _ => services.Loop.Schedule(random.Exponential(Interval), Publish));
+        var payload = Payload.Of(new Value(key, ++_keys[key].Published), maxBytes: 32);
+        _calls.Store("a job", Channel, Build, () => services.Loop.Schedule(random.Exponential(Interval), Publish));
+
+        byte[] Build()
+        {
+            var builder = new RecordBatchBuilder(RecordEncryption.None);
+            builder.Add(NewRecord.Of(Encoding.ASCII.GetBytes($"{Name}.{key}"), [], [], [], payload));
+            return builder.Build(_origin, ++_batches).ToArray();
+        }
     }
 
     private void Pull()

@@ -73,7 +73,13 @@ internal sealed class SimulatedTimerClient(RunServices services, Random random)
         }
     });
 
-    private void Publish(TimedPublish publish, Action then)
+    private void Publish(TimedPublish publish, Action then) => _calls.Store(publish.Subject, Channel, () => Build(publish), () =>
+    {
+        _book.OnAcknowledged(publish);
+        then();
+    });
+
+    private byte[] Build(TimedPublish publish)
     {
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var lines in publish.Headers)
@@ -81,12 +87,7 @@ internal sealed class SimulatedTimerClient(RunServices services, Random random)
             builder.Add(NewRecord.Of(Encoding.ASCII.GetBytes(publish.Subject), [], [], Encoding.ASCII.GetBytes($"NATS/1.0\r\n{lines}\r\n"), "x"u8));
         }
 
-        var batch = builder.Build(_origin, ++_batches);
-        _calls.Ask($"store {publish.Subject}", silo => silo.StoreAsync(Channel, batch.ToArray()), _ =>
-        {
-            _book.OnAcknowledged(publish);
-            then();
-        });
+        return builder.Build(_origin, ++_batches).ToArray();
     }
 
     private void Read(Action<IReadOnlyList<TimedMessage>, ulong> then) => _calls.Ask("read everything", silo => silo.ScanAsync(Channel), reply =>
