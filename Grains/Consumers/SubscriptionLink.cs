@@ -128,8 +128,10 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     /// <summary>Orders another silo to send messages of a channel that this silo leads, and returns the result.</summary>
     public Task<Relayed> RelayAsync(SiloNumber target, Relay order)
     {
+        // A silo whose link is down may only be cut off. While the order is valid, its deliveries could follow the flagged repeats of this silo.
+        var validUntil = services.Now + services.Liveness.Grace.Ticks;
         var (request, answer) = _relays.Add(
-            () => services.Liveness.IsDead(target),
+            () => services.Liveness.IsDead(target) && services.Now >= validUntil,
             number => Say(target, new GroupId(order.Group), new SubscriptionWord { Request = number, Relay = new Relay(order) { IsRepeated = true } }));
         Say(target, new GroupId(order.Group), new SubscriptionWord { Request = request, Relay = order });
         return answer;

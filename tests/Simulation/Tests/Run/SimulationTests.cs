@@ -24,10 +24,15 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Empty(report.Missing);
     }
 
-    /// <summary>A new letter ends the pause after a refused one; the ordered consumer is created only after the faults have ended.</summary>
+    /// <summary>
+    /// A new letter ends the pause after a refused one; a full disk refuses a client's batch; the ordered consumer is created only after the faults have
+    /// ended; a link breaks while a follower relays messages.
+    /// </summary>
     [Theory]
     [InlineData(296670942)]
+    [InlineData(296671401)]
     [InlineData(296672013)]
+    [InlineData(296674678)]
     public void SeedWithARareCourse_IsClean(int seed) => Assert.Null(SimulationRun.Execute(seed, CommonOptions.DefaultEvents).Failure);
 
     [Fact]
