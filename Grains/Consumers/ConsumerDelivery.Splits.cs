@@ -22,6 +22,9 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Jobs beside the filter whose deliveries have failed; null until there is one.</summary>
     private HashSet<ulong>? _leftJobs;
 
+    /// <summary>Until when the log has the next leader wait for the unsure jobs, on the clock of <see cref="Jobs"/>.</summary>
+    private long _unsureLoggedTo;
+
     /// <summary>Shared by the consumers of a stream; null for a consumer that stands alone.</summary>
     public JobsInHand? Jobs { get; init; }
 

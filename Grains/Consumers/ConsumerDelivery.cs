@@ -302,7 +302,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
             if (Jobs is { } jobs && jobs.MayHave(ack.Sequence))
             {
-                hasLongerWait |= ack.Meaning == AckMeaning.Progress && jobs.IsUnsure(Settings.Name, ack.Sequence);
+                hasLongerWait |= ack.Meaning == AckMeaning.Progress && jobs.OutlastsLog(Settings.Name, ack.Sequence, _plan.FirstWait, _unsureLoggedTo);
                 if (ShareAnswer(jobs, ack, isFinished))
                 {
                     (unsure ??= []).Add(ack.Sequence);
@@ -319,7 +319,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         if (hasLongerWait && _number is { } number)
         {
             RequireRunning();
-            await LogRecordAsync(number);
+
+            // The record lists all unsure jobs, so it has time to spare for the next reports. A new leader waits one ack wait at most.
+            await LogRecordAsync(number, spare: _plan.FirstWait);
         }
 
         if (isConfirmed && Progress is { } progress && !await progress.ReportAsync())
@@ -470,11 +472,12 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     }
 
     /// <summary>Replaces the consumer's record in the log. On the executor, so that no record with earlier settings can follow a later one.</summary>
-    private async Task LogRecordAsync(ulong number)
+    private async Task LogRecordAsync(ulong number, long spare = 0)
     {
         var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo);
-        Jobs?.SaveUnsure(Settings.Name, record);
+        var loggedTo = Jobs?.SaveUnsure(Settings.Name, record, spare) ?? 0;
         await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
+        _unsureLoggedTo = loggedTo;
     }
 
     private ConsumerStats Inspect()

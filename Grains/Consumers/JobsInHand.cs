@@ -72,15 +72,25 @@ internal sealed class JobsInHand(TimeProvider time)
     }
 
     /// <summary>Puts the unsure jobs that are still waited for into a consumer's record, for the next leader.</summary>
-    public void SaveUnsure(string consumer, ConsumerRecord record)
+    /// <returns>The end of their wait in the record, which has <paramref name="spare"/> ticks more than they need; 0 if there are none.</returns>
+    public long SaveUnsure(string consumer, ConsumerRecord record, long spare)
     {
         var waiting = (_unsure.GetValueOrDefault(consumer) ?? []).Where(job => job.Value > Now && job.Value != Finished).ToList();
-        if (waiting.Count > 0)
+        if (waiting.Count == 0)
         {
-            record.UnsureJobs.Add(waiting.Select(static job => job.Key).Order());
-            record.UnsureUntil = UnixMilliseconds + ((waiting.Max(static job => job.Value) - Now) / TimeSpan.TicksPerMillisecond) + 1;
+            return 0;
         }
+
+        var until = waiting.Max(static job => job.Value) + spare;
+        record.UnsureJobs.Add(waiting.Select(static job => job.Key).Order());
+        record.UnsureUntil = UnixMilliseconds + ((until - Now) / TimeSpan.TicksPerMillisecond) + 1;
+        return until;
     }
+
+    /// <summary>Whether a new wait of an unsure job needs another record: the last one ends too soon, or may lack the job since its wait was over.</summary>
+    public bool OutlastsLog(string consumer, ulong sequence, long left, long loggedTo) =>
+        _unsure.TryGetValue(consumer, out var jobs) && jobs.TryGetValue(sequence, out var deadline) && deadline != Finished
+        && (deadline <= Now || Now + left > loggedTo);
 
     public bool IsUnsure(string consumer, ulong sequence) => _unsure.TryGetValue(consumer, out var jobs) && jobs.ContainsKey(sequence);
 

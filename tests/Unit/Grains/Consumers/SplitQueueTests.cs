@@ -307,6 +307,26 @@ public sealed class SplitQueueTests
         Assert.Equal(["s.a"], (await fixture.Consumers.FindAsync("c"))!.Settings.Filters);
     }
 
+    /// <summary>The record lists all such jobs, which may be thousands.</summary>
+    [Fact]
+    public async Task JobsThatALostLeaderSentLast_ShareOneRecordForTheirProgress_WhichCoversEach()
+    {
+        var whole = Whole with { Address = "" };
+        await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b", "s.b");
+        await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
+        await fixture.CreateAsync(Other);
+        await CountAfterAsync(fixture, Minute);
+        await AnswerAsync(fixture, new(2, AckMeaning.Progress));
+        var record = await fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.Consumer);
+
+        await CountAfterAsync(fixture, 8 * Minute);
+        await AnswerAsync(fixture, new(1, AckMeaning.Progress));
+
+        Assert.Same(record, await fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.Consumer));
+        fixture.Lead();
+        Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
+    }
+
     [Fact]
     public async Task JobThatALostLeaderSentLast_IsNotWaitedForAgainByEachLaterLeader()
     {
