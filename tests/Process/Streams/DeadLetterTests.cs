@@ -128,11 +128,11 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
         await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "-NAK"u8);
         Assert.Equal(0, (await client.Connection.AskJetStreamAsync($"CONSUMER.INFO.{_name}.c")).GetProperty("num_ack_pending").GetInt32());
 
-        var page = await UntilAsync(
+        // The list may come from a count that was taken between the delivery and the nak.
+        await UntilAsync(
             () => running.GetPageAsync($"/bayou/consumers?stream={_name}"),
-            static page => page.GetProperty("consumers").EnumerateArray().Any(static row => row.GetProperty("last_sent").GetInt32() == 1));
-        var row = page.GetProperty("consumers")[0];
-        Assert.Equal((0, "current"), (row.GetProperty("pending").GetInt32(), row.GetProperty("state").GetString()));
+            static page => page.GetProperty("consumers").EnumerateArray().Any(static row =>
+                (row.GetProperty("last_sent").GetInt32(), row.GetProperty("pending").GetInt32(), row.GetProperty("state").GetString()) == (1, 0, "current")));
     }
 
     private async Task<StreamClient> BeginAsync(string settings = "", string letterSettings = "")

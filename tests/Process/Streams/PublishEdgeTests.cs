@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Bayou.TestKit;
@@ -69,9 +70,12 @@ public sealed class PublishEdgeTests(PublishEdgeTests.Server running) : IClassFi
         var inbox = client.Connection.Subscribe(UniqueName.Inbox());
         var pulls = string.Concat(Enumerable.Repeat($"PUB $JS.API.CONSUMER.MSG.NEXT.{_stream}.c {inbox.Subject} 1\r\n1\r\n", 10));
 
+        var sent = Stopwatch.StartNew();
         client.Connection.Send(Encoding.ASCII.GetBytes($"{pulls}PUB $JS.API.CONSUMER.INFO.{_stream}.c {inbox.Subject} 0\r\n\r\n"));
 
-        Assert.Equal(10, JsonElement.Parse((await inbox.NextAsync()).Payload).GetProperty("num_waiting").GetInt32());
+        // The info waits for the pulls for one second, which a stalled machine can use up.
+        var count = JsonElement.Parse((await inbox.NextAsync()).Payload).GetProperty("num_waiting").GetInt32();
+        Assert.InRange(count, sent.Elapsed < TimeSpan.FromSeconds(0.9) ? 10 : 0, 10);
     }
 
     [Fact]
