@@ -112,7 +112,8 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
             builder.Add(NewRecord.Of(subject, receiver, DeadLetterHeaders.Reserve(tried), headers, letter.Payload, letter.IsEncrypted));
 
             // A stream with limits retention is often full for good. There it does no harm to push out what the consumer has finished.
-            if (WouldPushOut(stream, builder.Length) && (stream.Retention != StreamRetention.Limits || isUnfinished(channel.FirstSequence)))
+            if (WouldPushOut(stream, builder.Length)
+                && (stream.Retention != StreamRetention.Limits || WouldPushOutAny(stream, builder.Length, isUnfinished)))
             {
                 return (0, "its stream is full, and a copy would push out a message that is not finished");
             }
@@ -183,6 +184,30 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     private bool WouldPushOut(StreamSettings stream, int bytes) => !stream.DiscardsNew && channel.MessageCount > 0
         && ((stream.MaxMessages > 0 && (long)channel.MessageCount >= stream.MaxMessages)
             || (stream.MaxBytes > 0 && (long)channel.StoredBytes + bytes > stream.MaxBytes));
+
+    /// <summary>Whether a certain kind of message is among those that a full stream would drop for a new one of about this size.</summary>
+    private bool WouldPushOutAny(StreamSettings stream, int bytes, Func<ulong, bool> isMeant)
+    {
+        using var reader = new RecordReader(channel.OpenReader());
+        var excess = stream.MaxBytes > 0 ? (long)channel.StoredBytes + bytes - stream.MaxBytes : 0;
+        for (var sequence = channel.NextHeld(channel.FirstSequence); sequence <= channel.LastSequence; sequence = channel.NextHeld(sequence + 1))
+        {
+            if (isMeant(sequence))
+            {
+                return true;
+            }
+
+            excess -= excess > 0 && reader.TryRead(sequence, out var message)
+                ? Accounting.SizeInStream(channel.Subjects.Of(message), message.Headers, message.Payload)
+                : 0;
+            if (excess <= 0)
+            {
+                break;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Whether the last message of a subject is any other than a letter that was sent again.</summary>
     private async Task<bool> HasNewerAsync(byte[] subject)

@@ -58,12 +58,15 @@ internal sealed partial class ConsumerDelivery
             ? $"keys wait for dead letters in the stream {Settings.DeadLetters}; send those again or drop them before another stream is named"
             : null));
 
-    /// <summary>Ends the original of a dead letter if it is parked, so that its key goes on. Completes when that is in the log.</summary>
+    /// <summary>Ends the original of a dead letter if its key waits, so that the key goes on. Completes when that is in the log.</summary>
     public Task<bool> UnparkAsync(ulong sequence, long timestamp) => Executor.RunAsync(async () =>
     {
         await Task.WhenAny(_letterWork);
         RequireRunning();
-        if (_plan.Failed.IsParked(sequence) && (!TryRead(_reader, sequence, out var original) || original.Timestamp == timestamp))
+
+        // A letter can be stored although its answer was lost. The next try would count as a duplicate, and park a message that has no letter.
+        var isWaitedFor = Settings.KeyWaits ? _plan.Failed.IsGivenUp(sequence) : _plan.Failed.IsParked(sequence);
+        if (isWaitedFor && (!TryRead(_reader, sequence, out var original) || original.Timestamp == timestamp))
         {
             End(sequence);
             Pump();

@@ -22,7 +22,7 @@ internal sealed partial class ConsumerDelivery
     /// <summary>The letters that are to be deleted.</summary>
     private Queue<ResentLetter>? _finishedLetters;
 
-    /// <summary>Acks that came while a copy was being stored. A quick client can acknowledge the copy before its sequence is known here.</summary>
+    /// <summary>Acks that came while a letter was being sent again. A quick client can acknowledge the message before its letter is noted here.</summary>
     private HashSet<ulong>? _earlyAcks;
     private bool _isDeleting;
 
@@ -67,16 +67,17 @@ internal sealed partial class ConsumerDelivery
             return RefuseResend("its job is still in the queue, and the consumer's filter no longer matches its subject");
         }
 
-        var (sequence, isAcknowledged) = (origin.Sequence, false);
+        var acks = _earlyAcks = [];
+        var (sequence, refusal) = (origin.Sequence, (string?)null);
         if (!await ReviveAsync(origin.Sequence, origin.Timestamp))
         {
-            var acks = _earlyAcks = [];
-            (sequence, var refusal) = await Letters!.ResendAsync(Settings, letter, IsUnfinished);
-            (_earlyAcks, isAcknowledged) = (null, acks.Contains(sequence));
-            if (refusal is not null)
-            {
-                return RefuseResend(refusal);
-            }
+            (sequence, refusal) = await Letters!.ResendAsync(Settings, letter, IsUnfinished);
+        }
+
+        _earlyAcks = null;
+        if (refusal is not null)
+        {
+            return RefuseResend(refusal);
         }
 
         // A message can have two letters after a long outage. One of them is enough to keep it safe.
@@ -89,7 +90,7 @@ internal sealed partial class ConsumerDelivery
         var resent = new ResentLetter { Sequence = sequence, Stream = Settings.DeadLetters, Letter = letter.Sequence, Timestamp = letter.Timestamp };
         (_resent ??= [])[sequence] = resent;
         var logged = ProposeAsync(resent);
-        if (isAcknowledged)
+        if (acks.Contains(sequence))
         {
             FinishResent(sequence);
         }

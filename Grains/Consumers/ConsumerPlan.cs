@@ -66,6 +66,13 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             }
         }
 
+        // The message of a letter that was sent again is pending from then on, also while no client has got it.
+        foreach (var letter in (state?.Resent ?? []).Where(letter => _pending.Contains(letter.Sequence) && !state!.Failed.ContainsKey(letter.Sequence)))
+        {
+            ref var sent = ref _pending[letter.Sequence];
+            (sent.IsCounted, sent.NeedsRoom) = (true, true);
+        }
+
         _inheritedFloor = Math.Min(Deliveries - Math.Min(Deliveries, (ulong)_pending.Count), state?.Activity?.FloorDeliveries ?? ulong.MaxValue);
         (LastDelivered, _shownFloor) = (LastSent, new(AckFloor.Deliveries, AckFloor.Sequence));
     }
@@ -173,11 +180,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
 
         // Those that are due already keep their places, and the others follow in the order of their sequences.
-        var behindDue = _again.Count > 0 ? _again.Max.Since + 1 : 0;
+        var behindDue = _again.Where(static due => due.Since != DeliveryPump.Never).Select(static due => due.Since + 1).LastOrDefault();
         foreach (var sequence in hasMoved ? _pending.Sequences.ToList() : [])
         {
             ref var sent = ref _pending[sequence];
-            if (!_again.Contains((sent.Since, sequence)) && (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries))
+            if (!_again.Contains(PlaceOf(sequence, sent)) && (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries))
             {
                 Reschedule(sequence, ref sent, behindDue);
             }
@@ -226,11 +233,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public ulong Ahead(ulong count) => Selection?.Ahead(LastSent, count) ?? LastSent + count;
 
-    /// <summary>The next message that is due for redelivery.</summary>
+    /// <summary>The next message that is due for redelivery. Those that need room come last, so all that are due are such messages if the first is.</summary>
     public bool TryPeekAgain(out ulong sequence)
     {
-        sequence = _again.Min.Sequence;
-        return _again.Count > 0;
+        (var since, sequence) = _again.Min;
+        return _again.Count > 0 && (since != DeliveryPump.Never || _settings.MaxPending <= 0 || _pending.Count - _again.Count < _settings.MaxPending);
     }
 
     /// <summary>The delivery count that a message will have at its next delivery.</summary>
@@ -300,8 +307,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Makes a message pending that is not, with its deliveries so far, and queues it for the next one.</summary>
     public void Queue(ulong sequence, uint deliveries)
     {
-        Keep(sequence, new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never });
-        _again.Add((0, sequence));
+        var sent = new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never, NeedsRoom = deliveries == 0 };
+        Keep(sequence, sent);
+        _again.Add(PlaceOf(sequence, sent));
     }
 
     /// <summary>Gives a message up before its delivery limit; false if it is not pending.</summary>
@@ -402,7 +410,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             {
                 sent.IsCounted = false;
                 sent.IsWaitLogged |= _settings.Backoff.Length > 0;
-                _again.Add((sent.Since, sequence));
+                _again.Add(PlaceOf(sequence, sent));
             }
         }
 
@@ -415,6 +423,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         RedeliveryWaits = settings.Backoff,
         CountsDeliveries = true,
     };
+
+    private static (long Since, ulong Sequence) PlaceOf(ulong sequence, in Sent sent) => (sent.NeedsRoom ? DeliveryPump.Never : sent.Since, sequence);
 
     private long WaitAfter(uint deliveries) =>
         _policy.WaitAfter(Math.Max(deliveries, 1) - 1, _settings.Backoff.Length > 0 ? TimeSpan.Zero : _settings.AckWait).Ticks;
@@ -472,7 +482,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return;
         }
 
-        if (_again.Contains((sent.Since, ack.Sequence)))
+        if (_again.Contains(PlaceOf(ack.Sequence, sent)))
         {
             if (ack.Delay <= TimeSpan.Zero)
             {
@@ -490,6 +500,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             sent.IsGivenUp |= Failed.Add(ack.Sequence);
         }
 
+        sent.NeedsRoom = false;
         sent.IsWaitLogged |= ack.Delay > TimeSpan.Zero;
         Reschedule(ack.Sequence, ref sent, sent.IsGivenUp ? now : now + ack.Delay.Ticks);
     }
@@ -507,7 +518,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         if (_again.Count > 0 && _pending.TryGet(sequence, out var sent))
         {
-            _again.Remove((sent.Since, sequence));
+            _again.Remove(PlaceOf(sequence, sent));
         }
     }
 
@@ -573,6 +584,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
         /// <summary>The wait is a delay or a backoff, which the next leader is to go on with.</summary>
         public bool IsWaitLogged;
+
+        /// <summary>The message became pending without a delivery, so its next one keeps to the limit on pending messages.</summary>
+        public bool NeedsRoom;
 
         public long DueAt { get; set; }
     }

@@ -42,8 +42,11 @@ internal static class ConsumerFindings
 
         if (info["order"] is { } order && order["blocked"]!.AsArray().FirstOrDefault(static key => (long)key!["num_failed"]! > 0) is { } blocked)
         {
+            var remedy = (string?)config["metadata"]?["bayou.on_dead_letter"] == "wait"
+                ? "Send its dead letter again, or drop it."
+                : "The key goes on once its dead letter is stored.";
             yield return $"Key {blocked["key"]} waits for message {blocked["stream_seq"]}, which "
-                + ((bool)blocked["given_up"]! ? "was given up. Send its dead letter again, or drop it." : "has failed and will be delivered again.");
+                + ((bool)blocked["given_up"]! ? $"was given up. {remedy}" : "has failed and will be delivered again.");
         }
 
         if ((bool?)info["order"]?["full"] == true)

@@ -28,11 +28,11 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
     private ChannelReplica? _channel;
     private ChannelConsumers? _consumers;
 
-    private ConsumerFixture(ReplicationOptions options)
+    private ConsumerFixture(ReplicationOptions options, Func<ISiloStore, ISiloStore>? wrap)
     {
         _store = SiloStore.Open(_disk, new StorageOptions(), static exception => Assert.Fail($"{exception}"));
         _host = new ReplicaHost(
-            _store, new StreamingOptions(), options, ClusterSettings.Alone,
+            wrap?.Invoke(_store) ?? _store, new StreamingOptions(), options, ClusterSettings.Alone,
             ReplicaEnvironment.Of(network: null, TimeProvider.System) with { Observer = _log },
             NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
     }
@@ -45,6 +45,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
 
     /// <summary>Whether consumers fail to raise the format level, as beside a released server.</summary>
     public bool HasOlderServer { get; set; }
+
+    /// <summary>Whether letters are stored, and their consumer does not hear of it.</summary>
+    public bool LosesAnswers { get; set; }
 
     public ChannelReplica Channel => _channel!;
 
@@ -59,14 +62,15 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
 
     /// <summary>Creates a stream of everything below <c>s.</c>.</summary>
     public static async Task<ConsumerFixture> StartAsync(
-        StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null, long maxMessages = 0)
+        StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null, long maxMessages = 0, long maxBytes = 0,
+        Func<ISiloStore, ISiloStore>? wrap = null)
     {
-        var fixture = new ConsumerFixture(options ?? new ReplicationOptions());
+        var fixture = new ConsumerFixture(options ?? new ReplicationOptions(), wrap);
         fixture._host.Start();
         await fixture._host.ReadyAsync(Cancellation);
         Assert.Null(await fixture._host.RequireLevelAsync(FormatLevels.Streams));
         var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s.>"], Retention = retention, Replicas = 1, MaxMessages = maxMessages };
-        Assert.Null((await fixture._host.CreateStreamAsync(stream)).Error);
+        Assert.Null((await fixture._host.CreateStreamAsync(stream with { MaxBytes = maxBytes })).Error);
         fixture._channel = (await fixture._host.OpenChannelAsync(new ChannelName("*S"), maxChannels: 0)).Channel!;
         await fixture._channel.QueryStreamAsync(static _ => true);
         fixture.Lead();
@@ -133,7 +137,8 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
     async Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch)
     {
         var target = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
-        return await target.AppendAsync(batch);
+        var result = await target.AppendAsync(batch);
+        return LosesAnswers ? PublishResult.Lost : result;
     }
 
     async Task IPublishPort.DeleteAsync(ChannelName channel, ulong sequence, long timestamp)

@@ -56,6 +56,9 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
     /// <summary>Whether the next message meets a fault.</summary>
     public bool FailsOnce { get; set; }
 
+    /// <summary>Called in the turn that writes a message, as by a client that answers before the next turn.</summary>
+    public Action<ulong>? Answer { get; set; }
+
     public bool IsHeard => Rest > 0;
 
     public bool IsWatched => _onSubscribed is not null;
@@ -116,6 +119,7 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
         }
 
         Rest--;
+        Answer?.Invoke(message.Sequence);
         Write(new Arrival(message.Sequence, numbers.Deliveries, Notice: null, (long)numbers.Pending));
         return true;
     }

@@ -185,6 +185,27 @@ public sealed class OrderedConsumerTests
         Assert.Equal(2UL, fixture.Channel.LastSequence);
     }
 
+    /// <summary>With its headers the copy needs the room of several messages.</summary>
+    [Theory]
+    [InlineData(2UL, true)]
+    [InlineData(20UL, false)]
+    public async Task CopyInAStreamThatIsFullByBytes_PushesOutOnlyFinishedMessages(ulong finishedTo, bool isRefused)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(maxBytes: 20 * 40);
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        await fixture.PublishAsync([.. Enumerable.Repeat("s.b", 20)]);
+        await fixture.AssertMessagesAsync([.. Enumerable.Range(2, 20).Select(static sequence => (ulong)sequence)]);
+
+        var letters = new ConsumerDeadLetters(fixture.Channel, fixture, static _ => null);
+        var (_, refusal) = await letters.ResendAsync(consumer.Settings, MessageLookup.Read(dead, 1)!, sequence => sequence > finishedTo);
+
+        Assert.Equal(isRefused ? "its stream is full, and a copy would push out a message that is not finished" : null, refusal);
+    }
+
     [Fact]
     public async Task JobWhoseKeyWaits_StaysInTheFilter_AndIsNotSentAgainOnceTheFilterHasDroppedIt()
     {
@@ -247,6 +268,76 @@ public sealed class OrderedConsumerTests
 
         await AckAsync(consumer, 1);
         await fixture.UntilAsync(async () => dead.IsDeleted(1) && (await consumer.InspectAsync()).DeadLetters!.ResentLetters is null);
+    }
+
+    [Fact]
+    public async Task LetterWhoseOriginalIsAcknowledgedAtOnce_IsDeleted()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+
+        fixture.Inboxes["to"].Answer = sequence => _ = AckAsync(consumer, sequence);
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
+
+        await fixture.UntilAsync(() => Task.FromResult(dead.IsDeleted(1)));
+    }
+
+    /// <summary>The worker is away while the letters are sent again, and one delivery is all that a message gets.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task OriginalsThatAreSentAgain_WaitForRoom_AndUseUpNoDeliveryMeanwhile(bool hasNewLeader)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD", MaxPending = 1, MaxDeliveries = 1, AckWait = TimeSpan.FromDays(1) });
+        await fixture.PublishAsync("s.a", "s.b");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        await ReceiveAsync(fixture, 1, 2);
+        await TerminateAsync(fixture, consumer, 2);
+        fixture.Inboxes["to"].Rest = 0;
+        foreach (var letter in (ulong[])[1, 2])
+        {
+            await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, letter)!, isDropped: false, deletesLetter: true);
+        }
+
+        if (hasNewLeader)
+        {
+            consumer = await LeadAsync(fixture);
+            fixture.Time.Advance(TimeSpan.FromDays(2));
+            await AckAsync(consumer);
+            Assert.Empty(fixture.Inboxes.GivenUp);
+        }
+
+        fixture.Inboxes["to"].Subscribe();
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeliveryCount > 2);
+        await AckAsync(consumer);
+        await ReceiveAsync(fixture, 1, 2, 1);
+        await AckAsync(consumer, 1);
+        await ReceiveAsync(fixture, 1, 2, 1, 2);
+    }
+
+    /// <summary>The next try would be taken for a duplicate, and the key would wait for a letter that is gone.</summary>
+    [Fact]
+    public async Task LetterThatIsDroppedBeforeItsConsumerKnowsOfIt_LetsItsKeyGoOn()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = true });
+        await fixture.PublishAsync("s.a", "s.a");
+        await ReceiveAsync(fixture, 1);
+        fixture.LosesAnswers = true;
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended)], isConfirmed: true);
+        await fixture.UntilAsync(() => Task.FromResult(dead.LastSequence == 1));
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: true);
+
+        await ReceiveAsync(fixture, 1, 2);
     }
 
     [Fact]

@@ -1,0 +1,24 @@
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Pages.Administration;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Administration;
+
+public sealed class ConsumerFindingsTests
+{
+    /// <summary>Without <c>wait</c> a key is blocked only until its letter is stored, so there is none to send again.</summary>
+    [Theory]
+    [InlineData("wait", "Send its dead letter again, or drop it.")]
+    [InlineData("continue", "The key goes on once its dead letter is stored.")]
+    public void KeyWhoseMessageIsGivenUp_GetsTheAdviceThatFreesIt(string choice, string advice)
+    {
+        var info = JsonNode.Parse($$"""
+            {
+              "num_pending": 1, "num_ack_pending": 0, "num_redelivered": 1, "config": { "metadata": { "bayou.on_dead_letter": "{{choice}}" } },
+              "order": { "num_blocked": 1, "blocked": [ { "key": "7", "stream_seq": 20, "num_failed": 3, "given_up": true } ] }
+            }
+            """)!.AsObject();
+
+        Assert.Contains($"Key 7 waits for message 20, which was given up. {advice}", ConsumerFindings.Of(info, new([], [], 0), idle: default));
+    }
+}
