@@ -122,10 +122,10 @@ internal sealed partial class AwakeReplica
         _campaigns.OnDemand();
     }
 
-    /// <summary>Takes a command of the state machine, also without a quorum: that may return within the term. A store may stay away for hours.</summary>
+    /// <summary>Takes a command of the state machine, also without a quorum or a store: either may return within the term.</summary>
     public void AdmitOwn(Proposal proposal)
     {
-        if (IsLeading && !_services.Store.IsAway)
+        if (IsLeading)
         {
             _proposals.AddOwn(proposal);
         }

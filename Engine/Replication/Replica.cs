@@ -272,6 +272,15 @@ internal sealed partial class Replica
         _worker.Touch(this);
     }
 
+    /// <summary>The same for a command that later ticks propose again. It is left out while the store is away, which may last for hours.</summary>
+    public void ProposeUnlessAway(ReadOnlyMemory<byte> command)
+    {
+        if (!_services.Store.IsAway)
+        {
+            Propose(command);
+        }
+    }
+
     /// <summary>Wakes the replica and passes it a proposal; a retired replica fails the proposal.</summary>
     public void Admit(Proposal proposal)
     {

@@ -44,7 +44,7 @@ internal sealed class ChannelCompaction(ChannelReplica channel, IChannelLog log,
         {
             _compactionNext = services.Now + CompactionTimeout;
             var compact = new Compact { First = found.First, Last = found.Last, IsErasure = isErasure };
-            channel.Replica.Propose(new ChannelCommand { Compact = compact }.ToByteArray());
+            channel.Replica.ProposeUnlessAway(new ChannelCommand { Compact = compact }.ToByteArray());
         }
     }
 

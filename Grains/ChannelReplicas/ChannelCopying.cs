@@ -101,7 +101,7 @@ internal sealed class ChannelCopying(ChannelReplica channel, IChannelLog log, Re
     {
         if (IsStillMirror)
         {
-            channel.Replica.Propose(EndOfMirror.ToByteArray());
+            channel.Replica.ProposeUnlessAway(EndOfMirror.ToByteArray());
         }
     }
 

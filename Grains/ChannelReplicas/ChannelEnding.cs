@@ -45,7 +45,7 @@ internal sealed class ChannelEnding(ChannelReplica channel, ReplicaServices serv
         if (!HasReceivers())
         {
             var end = new End { LastSequence = channel.Machine.LastSequence, NextNumber = channel.Machine.NextNumber };
-            channel.Replica.Propose(new ChannelCommand { End = end }.ToByteArray());
+            channel.Replica.ProposeUnlessAway(new ChannelCommand { End = end }.ToByteArray());
         }
     }
 

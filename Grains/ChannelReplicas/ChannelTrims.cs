@@ -91,7 +91,7 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
     {
         if (services.Store.IsAway)
         {
-            // The trim would be refused, but the leader's tail would already have moved on.
+            // Trims would pile up in the leader's memory, perhaps for hours.
             return;
         }
 

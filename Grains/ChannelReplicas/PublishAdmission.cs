@@ -80,7 +80,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     {
         if (channel.Machine.Producers.Count > MaxSilentProducers && SilentProducers() is { } forget)
         {
-            channel.Replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
+            channel.Replica.ProposeUnlessAway(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
         }
     }
 

@@ -325,12 +325,12 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         ResumeRecreations();
         foreach (var rename in DueRenames)
         {
-            _replica.Propose(rename.ToByteArray());
+            _replica.ProposeUnlessAway(rename.ToByteArray());
         }
 
         foreach (var silo in _machine.Vacated.Where(IsGone).ToList())
         {
-            _replica.Propose(new MetadataCommand { ForgetSilo = new ForgetSilo { Silo = silo.Value } }.ToByteArray());
+            _replica.ProposeUnlessAway(new MetadataCommand { ForgetSilo = new ForgetSilo { Silo = silo.Value } }.ToByteArray());
         }
     }
 
