@@ -37,17 +37,24 @@ public sealed class RefusalNotes
     private readonly Lock _gate = new();
     private List<RefusedPublish>? _refused;
     private volatile IPublishTarget[] _heldChannels = [];
+    private IPublishTarget[] _heldInRun = [];
 
     /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
+
+    /// <summary>Names the messages that the sender publishes before it next waits for their answers.</summary>
+    public long Run { get; private set; } = Chance.Random.NextInt64();
 
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
 
     internal bool HasAny => Volatile.Read(ref _refused) is not null;
 
-    /// <summary>Names the channels for which the sender holds messages back. Later messages for them are noted as refused, and not sent. Any thread.</summary>
+    /// <summary>Names the channels for which the sender holds messages back. Later runs for them are noted as refused, and not sent. Any thread.</summary>
     public void HoldBack(IPublishTarget[] channels) => _heldChannels = channels;
+
+    /// <summary>The held channels stay the same for a whole run, or its last messages would overtake its first. On the sender's read loop only.</summary>
+    public void BeginRun() => (Run, _heldInRun) = (Run + 1, _heldChannels);
 
     /// <summary>Any thread.</summary>
     public void Add(RefusedPublish refused)
@@ -87,5 +94,5 @@ public sealed class RefusalNotes
     }
 
     /// <summary>Whether the message that is being published must wait behind others for its channel. On the sender's read loop only.</summary>
-    public bool IsHeldBack(IPublishTarget channel) => _heldChannels is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
+    public bool IsHeldBack(IPublishTarget channel) => _heldInRun is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
 }

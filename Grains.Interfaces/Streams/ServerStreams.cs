@@ -26,6 +26,9 @@ public static class ServerStreams
     /// <summary>Whether it has sessions, messages or retained values of MQTT: one of Bayou's three, or one that a takeover has brought.</summary>
     public static bool IsOfMqtt(string stream) => ChannelKey.Parse(stream).Name.StartsWith("$MQTT_", StringComparison.Ordinal);
 
+    /// <summary>Whether it is the log of MQTT of this cluster, or that of a leaf without JetStream.</summary>
+    public static bool IsMqttLog(string stream) => ChannelKey.Parse(stream).Name.StartsWith(MqttLog, StringComparison.Ordinal);
+
     /// <summary>
     /// The beginning of all subjects in a stream of MQTT's sessions, into which no client can publish one: empty for that of this cluster, and not for that of
     /// a leaf without JetStream. Null for any other stream.

@@ -41,6 +41,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>The stream's rules while only its message ids have been read, and not yet its subjects.</summary>
     public StreamTail? Early { get; set; }
 
+    /// <summary>Null unless the channel is a log of MQTT.</summary>
+    public RefusedRuns? RefusedRuns { get; set; }
+
     public ChannelLimits Limits { get; set; } = limits;
 
     /// <inheritdoc/>
@@ -115,7 +118,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
 
         // A stream has one judge for all reasons. What a second one left out would tear an atomic batch apart.
         var isCopy = IsMirror || isOwn;
-        bytes = (Stream ?? Early) is { } stream ? stream.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy, _repeated)
+        bytes = (Stream ?? Early) is { } stream ? stream.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy, _repeated, RefusedRuns)
             : isCopy || _repeated is null ? bytes
             : _repeated.LeaveOut(bytes, _lastTimestamp);
 

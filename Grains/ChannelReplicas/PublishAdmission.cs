@@ -55,6 +55,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             : lack;
         if (reason is not null)
         {
+            channel.Tail.RefusedRuns?.Add(proposal.Header, channel.NowNanoseconds);
             OnDecided(proposal.Header);
         }
 

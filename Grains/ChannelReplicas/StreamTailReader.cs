@@ -48,6 +48,7 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
 
     public void Begin(StreamSettings stream, LeaderTail tail)
     {
+        tail.RefusedRuns = ServerStreams.IsMqttLog(stream.Name) ? new RefusedRuns(tail.Encryption) : null;
         if (_known is { } known)
         {
             channel.Replica.Post(new WorkerAction(worker => OnStreamRead(worker, tail, known)));

@@ -102,9 +102,10 @@ internal sealed partial class StreamTail
     /// <summary>
     /// Returns the batch without the messages that the stream refuses; the same bytes if it accepts all. The first message gets <paramref name="next"/>;
     /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked, as are the leader's.
-    /// <paramref name="repeated"/> has the ids that the policy of a channel of NATS Streaming remembers.
+    /// <paramref name="repeated"/> has the ids that the policy of a channel of NATS Streaming remembers. Only a log of MQTT has <paramref name="runs"/>.
     /// </summary>
-    public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false, RepeatedMessages? repeated = null)
+    public Memory<byte> Admit(
+        Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false, RepeatedMessages? repeated = null, RefusedRuns? runs = null)
     {
         var batch = LoggedBatch.Read(bytes);
         _verdicts.Clear();
@@ -133,6 +134,11 @@ internal sealed partial class StreamTail
                 : _verdicts is [.., { IsStored: false, Reason: not PublishRefusal.Duplicate } ending] && batch.IsSeries ? ending with { Place = place }
                 : IsOfStreams(batch) ? JudgeSourced(record, next - 1, count, size, now, place)
                 : Judge(record, headers, next - 1, count, size, now, place);
+            if (isJudged && runs is not null)
+            {
+                judged = runs.Judge(record, judged, now, place);
+            }
+
             if (judged is null && counted is not null)
             {
                 judged = Count(published, next, IsOfStreams(batch), place, counted, out record);

@@ -100,6 +100,7 @@ public sealed class SharedServer : MqttServer
               PAGED { jetstream: enabled, users: [ { user: paged, password: p } ] }
               WILLS { jetstream: enabled, users: [ { user: wills, password: w } ] }
               LAMPS { jetstream: enabled, users: [ { user: lamps, password: l } ] }
+              ORDER { jetstream: enabled, users: [ { user: order, password: o } ] }
               LATE { jetstream: enabled, users: [ { user: late, password: l } ] }
               MOVES { jetstream: enabled, users: [ { user: moves, password: m } ] }
               BROKEN { jetstream: enabled, users: [ { user: broken, password: b } ] }

@@ -10,12 +10,20 @@ namespace Bayou.MqttTests;
 /// <summary>A hub and its leaf, with an account for each test.</summary>
 public sealed class HubWithEdge : IAsyncDisposable
 {
-    private static readonly string[] Names = ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd"];
+    private static readonly string[] Names = ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow"];
 
     public HubWithEdge()
     {
         var leafPort = FreePort.Find();
-        Hub = new Hub(leafPort) { More = AccountsWith(static name => name == "full" ? "jetstream { max_file: 200KB }" : "jetstream: enabled") };
+        Hub = new Hub(leafPort)
+        {
+            More = AccountsWith(static name => name switch
+            {
+                "full" => "jetstream { max_file: 200KB }",
+                "narrow" => "jetstream: enabled, limits { max_payload: 10000 }",
+                _ => "jetstream: enabled",
+            }),
+        };
         Edge = new Edge(leafPort) { More = $"max_pending: 8MB\n{AccountsWith(static _ => "")}", Accounts = Names };
     }
 
@@ -66,6 +74,37 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         Assert.Equal(0, await device.PublishAsync("t", new string('x', told - 10), qos: 2, retain: true));
     }
 
+    /// <summary>Such a client cannot be told a limit that leaves room for further headers.</summary>
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task The_largest_message_of_version_3_is_stored(int qos)
+    {
+        var (topic, payload) = ($"largest/{qos}", new string('x', MaxPayloadBytes - "NATS/1.0\r\nNmqtt-Pub:1\r\nNmqtt-Retain: 1\r\n\r\n".Length));
+        using var watcher = await pair.ConnectAsync("sizes", new Hello());
+        await watcher.SubscribeAsync(topic, 1);
+        using var device = await pair.ConnectAsync("sizes", Hello.Lasting());
+        await device.PublishAsync(topic, payload, qos, retain: true);
+        await device.PublishAsync(topic, "next");
+        Assert.Equal((payload.Length, "next"), ((await watcher.TakeAsync()).Length, await watcher.TakeAsync()));
+        await device.PublishAsync($"{topic}/next", "next", retain: true);
+        await watcher.SubscribeAsync($"{topic}/#");
+        Assert.Equal(payload.Length, (await watcher.TakeAsync()).Length);
+    }
+
+    [Fact]
+    public async Task A_message_beyond_a_lower_limit_of_the_hub_is_refused_and_its_connection_stays()
+    {
+        using var device = await pair.ConnectAsync("narrow", new Hello(5));
+        Assert.Equal(0x83, await device.PublishAsync("reading", new string('x', 20_000)));
+        Assert.Equal(0, await device.PublishAsync("reading", "2"));
+    }
+
+    [Fact]
+    public async Task A_message_that_fits_does_not_overtake_one_that_waits_for_the_hub()
+    {
+        await using var nats = await pair.ConnectToHubAsync("order");
+        await OwnStreamTests.AssertOrderAtFullLogAsync(hello => pair.ConnectAsync("order", hello), nats, "$MQTT_log_shop%2E1");
+    }
+
     [Fact]
     public async Task A_message_whose_headers_the_hub_never_takes_is_refused_and_its_connection_stays()
     {
@@ -108,11 +147,7 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
 
         (await pair.ConnectAsync("full", new Hello { WillTopic = "state", WillQos = 1 })).Dispose();
         await publisher.TakeAsync();
-
-        // In two reads: a small message that is sent together with a refused one is stored if it fits.
-        await publisher.SendAsync(publisher.EncodePublish("command", "1" + payload, qos: 1, id: 1));
-        await publisher.PingAsync();
-        await publisher.SendAsync(publisher.EncodePublish("command", "2", qos: 1, id: 2));
+        await publisher.SendAsync([.. publisher.EncodePublish("command", "1" + payload, qos: 1, id: 1), .. publisher.EncodePublish("command", "2", 1, id: 2)]);
         await publisher.PingAsync();
 
         using var second = await pair.ConnectAsync("full", hello);

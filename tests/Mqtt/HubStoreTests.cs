@@ -204,6 +204,26 @@ public sealed class HubStoreTests
         await Eventually.HoldsAsync(async () => await server.ReadMetricAsync("bayou_mqtt_sessions_away") == 1);
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task Servers_without_a_route_leave_each_others_devices_alone_while_they_reach_the_hub()
+    {
+        await using var hub = new Hub(_leafPort);
+        await using var one = new Edge(_leafPort) { Name = "one", More = $"cluster {{ name: shop, listen: \"127.0.0.1:{FreePort.Find()}\" }}" };
+        await using var other = new Edge(_leafPort) { Name = "other", More = $"cluster {{ name: shop, listen: \"127.0.0.1:{FreePort.Find()}\" }}" };
+        await hub.GetAsync();
+        using var watcher = await one.ConnectAsync(new Hello());
+        await watcher.SubscribeAsync("will/+", 1);
+        using var plug = await other.ConnectAsync(new Hello { WillTopic = "will/plug", WillQos = 1 });
+
+        // The delayed will is the clock of this test.
+        (await one.ConnectAsync(Hello.Lasting(5) with { WillTopic = "will/late", WillQos = 1, WillProperties = [0x18, .. Four(15)] })).Dispose();
+        Assert.Equal("will/late", (await watcher.ReceiveAsync()).Topic);
+        await plug.PingAsync();
+
+        await (await other.GetAsync()).KillAsync();
+        Assert.Equal("will/plug", (await watcher.ReceiveAsync()).Topic);
+    }
+
     [Fact]
     public async Task The_log_is_created_at_a_hub_that_allows_only_a_short_duplicate_window()
     {

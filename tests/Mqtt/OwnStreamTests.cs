@@ -44,6 +44,32 @@ public sealed class OwnStreamTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_message_that_fits_does_not_overtake_one_that_waits_for_the_log()
+    {
+        await using var nats = await server.ConnectNatsAsync("order:o@");
+        await AssertOrderAtFullLogAsync(hello => ConnectAsync(server.Port, hello with { Login = ("order", "o") }), nats, "$MQTT_log");
+    }
+
+    /// <summary>A full server refuses whole batches. The second message is retained first, and so comes in a later batch.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_message_that_fits_does_not_overtake_one_that_waits_for_a_full_server_with_encryption()
+    {
+        await using var small = new MqttServer { More = "jetstream { max_file_store: 20000 }, streaming { encryption_key: \"a key of the test\" }" };
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await small.GetPortAsync(), hello);
+        await first.SubscribeAsync("t", 1);
+        await first.DisconnectAsync();
+        using var device = await ConnectAsync(small.Port);
+        await device.PublishAsync("t", "0".PadRight(17_000));
+        await device.SendAsync([.. device.EncodePublish("t", "1".PadRight(3000), qos: 1, id: 1), .. device.EncodePublish("t", "2", qos: 1, id: 2, flags: 1)]);
+        await device.PingAsync();
+        await device.PingAsync();
+
+        using var second = await ConnectAsync(small.Port, hello);
+        Assert.Equal("012", $"{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}");
+    }
+
+    [Fact]
     public async Task A_will_that_finds_no_room_is_stored_later_unless_its_topic_has_a_newer_value()
     {
         var hello = new Hello { Login = ("wills", "w") };
@@ -248,6 +274,38 @@ public sealed class OwnStreamTests(SharedServer server)
         {
             using var back = await ConnectAsync(server.Port, victim with { Id = record });
             Assert.False(back.HasSession);
+        }
+    }
+
+    /// <summary>The second message must wait when it is first sent, and the last one when it is sent again together with the one before.</summary>
+    internal static async Task AssertOrderAtFullLogAsync(Func<Hello, Task<Wire>> connect, NatsClient nats, string name)
+    {
+        var hello = Hello.Lasting();
+        using var first = await connect(hello);
+        await first.SubscribeAsync("t", 1);
+        await first.DisconnectAsync();
+        using var device = await connect(new Hello());
+        var log = await FindAsync(nats, name);
+        await LimitAsync(log, maxBytes: 1000);
+        string[] payloads = ["1".PadRight(1500), "2", "3", "4".PadRight(1500), "5"];
+        await device.SendAsync([.. payloads.SelectMany((payload, place) => device.EncodePublish("t", payload, qos: 1, place + 1))]);
+
+        // The first ping may be answered before the log has.
+        await device.PingAsync();
+        await device.PingAsync();
+        foreach (var (maxBytes, ids) in (ValueTuple<int, int[]>[])[(2500, [1, 2, 3]), (-1, [4, 5])])
+        {
+            await LimitAsync(log, maxBytes);
+            foreach (var id in ids)
+            {
+                await device.ExpectAckAsync(PubAck, id);
+            }
+        }
+
+        using var second = await connect(hello);
+        foreach (var payload in payloads)
+        {
+            Assert.Equal(payload[0], (await second.TakeAsync())[0]);
         }
     }
 

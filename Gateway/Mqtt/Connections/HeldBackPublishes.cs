@@ -17,7 +17,7 @@ internal interface IHeldPublisher
     bool IsOutdated(RefusedPublish refused);
 
     /// <summary>The message for the next try; null if it is a retained one whose topic has got a later value meanwhile. It then counts as stored.</summary>
-    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since);
+    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, long run);
 
     /// <summary>Judges a refusal that no further try will mend, and returns the reason for the message's acknowledgement.</summary>
     /// <exception cref="MqttException">The connection must end.</exception>
@@ -55,7 +55,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Under the lock.</summary>
     private bool IsFull => Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes;
 
-    /// <summary>Completes when <see cref="TryAdd"/> takes more.</summary>
+    /// <summary>Completes when less waits than the limits allow.</summary>
     public Task WhenRoomAsync()
     {
         lock (_gate)
@@ -73,15 +73,17 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
     }
 
-    /// <summary>Takes the acknowledgements of a round, and its messages that wait for room; false if too much waits already.</summary>
+    /// <summary>Takes the acknowledgements of a round, and its messages that wait for room.</summary>
     /// <param name="acks">The acknowledgements.</param>
     /// <param name="waiting">The messages. A ticket is the index of an acknowledgement, or negative for a message without one.</param>
     /// <param name="since">When the retained ones among them were refused; null if there are none.</param>
-    public bool TryAdd(List<AckPacket> acks, List<RefusedPublish> waiting, HeldSince? since)
+    /// <returns>False if too much waits already. A round without acknowledgements is then dropped, and after any other the client is not to be read.</returns>
+    public bool Add(List<AckPacket> acks, List<RefusedPublish> waiting, HeldSince? since)
     {
         lock (_gate)
         {
-            if (IsFull)
+            var hasRoom = !IsFull;
+            if (!hasRoom && acks.Count == 0)
             {
                 return false;
             }
@@ -103,7 +105,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 _ = Task.Run(RunAsync);
             }
 
-            return true;
+            return hasRoom;
         }
     }
 
@@ -126,9 +128,15 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         try
         {
             var (backoff, length) = (new Backoff(CallTimes.Of(time).JobPause / 20, CallTimes.Of(time).JobPause), 1);
+            var reviewed = time.GetTimestamp();
             while (TryChooseBurst(length, out var burst))
             {
-                if (await KeepLedAsync(burst) is [_, ..] led && await TryStoreAsync(led) && led.Count == burst.Count)
+                if (time.GetElapsedTime(reviewed) >= RetainedMessages.ReviewInterval)
+                {
+                    await RemoveOutdatedAsync();
+                    reviewed = time.GetTimestamp();
+                }
+                else if (await KeepLedAsync(burst) is [_, ..] led && await TryStoreAsync(led) && led.Count == burst.Count)
                 {
                     backoff.Reset();
                     length = Math.Min(2 * length, MaxBurst);
@@ -177,11 +185,31 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
     }
 
+    /// <summary>Only the oldest messages are tried, but each retained one must see that its topic was cleared while the stream still shows that.</summary>
+    private async Task RemoveOutdatedAsync()
+    {
+        Copy[] copies;
+        lock (_gate)
+        {
+            copies = [.. _copies.Where(static copy => copy.Since is not null)];
+        }
+
+        foreach (var page in copies.Chunk(MaxBurst))
+        {
+            var messages = await RenewAsync(page);
+            Remove([.. page.Where((_, place) => messages[place] is null)]);
+        }
+    }
+
+    private Task<HeldRecord?[]> RenewAsync(IEnumerable<Copy> copies) =>
+        Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, _sender.Refusals!.Run).AsTask()));
+
     /// <summary>Sends messages again; false if one of them still finds no room.</summary>
     private async Task<bool> TryStoreAsync(List<Copy> burst)
     {
         var notes = _sender.Refusals!;
-        var messages = await Task.WhenAll(burst.Select(copy => client.RenewAsync(copy.Refused, copy.Since).AsTask()));
+        notes.BeginRun();
+        var messages = await RenewAsync(burst);
         foreach (var (ticket, copy) in burst.Index())
         {
             if (messages[ticket] is not { Message: var message })
@@ -220,6 +248,12 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             }
         }
 
+        Remove(done);
+        return done.Count == burst.Count;
+    }
+
+    private void Remove(HashSet<Copy> done)
+    {
         lock (_gate)
         {
             foreach (var copy in done)
@@ -231,8 +265,6 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             _copies.RemoveAll(done.Contains);
             NameChannels();
         }
-
-        return done.Count == burst.Count;
     }
 
     /// <summary>Under the lock.</summary>

@@ -91,9 +91,9 @@ internal sealed partial class MqttConnection
         }
 
         client.Reader.CountMessage(packet.Payload.Length);
-        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || isOrdered || isBirth))
+        if (packet.Qos > 0 || packet.IsRetained || isOrdered || isBirth)
         {
-            _refusalCount = Sender.RefusalCount;
+            JoinRound();
         }
 
         long? id = null;
@@ -141,6 +141,16 @@ internal sealed partial class MqttConnection
         return client.Reader.Watch(Publish(message, packet.Qos, place, packet.IsRetained, id: []).MostPending);
     }
 
+    /// <summary>Begins a round, unless one is open.</summary>
+    private void JoinRound()
+    {
+        if (!HasOpenRound)
+        {
+            _refusalCount = Sender.RefusalCount;
+            _refusals.BeginRun();
+        }
+    }
+
     /// <summary>The headers with which a message of QoS 0 goes through the log.</summary>
     private byte[] WriteOrderedHeaders(in PublishPacket packet)
     {
@@ -150,7 +160,7 @@ internal sealed partial class MqttConnection
 
     private void OnRelease(ushort packetId)
     {
-        _refusalCount = HasOpenRound ? _refusalCount : Sender.RefusalCount;
+        JoinRound();
         var isKnown = _session!.Release(packetId);
         _received.Remove(packetId);
         _needsSave |= isKnown && _session.IsPersistent;
@@ -305,7 +315,7 @@ internal sealed partial class MqttConnection
             await WhenStoredAsync();
             TakeRefusals(ref waiting);
             since ??= await MarkRetainedAsync(waiting);
-            while (!TryAnswer(waiting, since))
+            if (!Answer(waiting, since))
             {
                 await WaitForRoomAsync();
             }

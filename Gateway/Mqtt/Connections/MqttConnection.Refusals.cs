@@ -34,10 +34,10 @@ internal sealed partial class MqttConnection : IHeldPublisher
 
     public bool IsOutdated(RefusedPublish refused) => refused is { IsOvertaken: true, CanWait: true } && _account!.Stores.Retained.HasRefused(refused);
 
-    public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since) =>
-        since is { } mark && _account!.Stores.Retained.HasRefused(refused)
-            ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark)
-            : refused.Message;
+    public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, long run) =>
+        _account!.Stores.Log.Stream.HasRefused(refused) ? _account.Stores.Log.Renew(refused.Message!, run)
+        : since is { } mark && _account.Stores.Retained.HasRefused(refused) ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark)
+        : refused.Message;
 
     public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged)
     {
@@ -93,13 +93,13 @@ internal sealed partial class MqttConnection : IHeldPublisher
     private async ValueTask<HeldSince?> MarkRetainedAsync(List<RefusedPublish>? waiting) =>
         waiting?.Exists(_account!.Stores.Retained.HasRefused) == true ? await _account!.Stores.Retained.MarkAsync(Time.GetUtcNow()) : null;
 
-    /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back; false if too much waits there.</summary>
-    private bool TryAnswer(List<RefusedPublish>? waiting, HeldSince? since)
+    /// <summary>Sends the acknowledgements of a round, or lets them wait behind messages that are held back; false if too much waited there before.</summary>
+    private bool Answer(List<RefusedPublish>? waiting, HeldSince? since)
     {
         if (waiting is not null || _heldBack is { IsBusy: true })
         {
             _heldBack ??= new HeldBackPublishes(this, _refusals, Time);
-            return _heldBack.TryAdd(_acks, waiting ?? [], since) || _acks.Count == 0;
+            return _heldBack.Add(_acks, waiting ?? [], since) || _acks.Count == 0;
         }
 
         var isFlushOwed = false;

@@ -35,7 +35,7 @@ internal sealed partial class MqttConnection
 
         if (qos > 0)
         {
-            _refusalCount = HasOpenRound ? _refusalCount : Sender.RefusalCount;
+            JoinRound();
             var reason = misfit.Reason == ReasonCode.PacketTooLarge ? ReasonCode.ImplementationSpecificError : misfit.Reason;
             _acks.Add(new AckPacket(qos == 1 ? PacketKind.PubAck : PacketKind.PubRec, id, reason));
         }

@@ -38,6 +38,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
         Log = new MessageLog(log);
         Retained = new RetainedMessages(retained);
+        RollCall = hub is { IsOfCluster: true } ? new RollCall(retained) : null;
 
         MqttStream Open(StreamSettings stream) => hub?.Open(stream) ?? new LocalStream(stream, Publishers, services);
     }
@@ -56,6 +57,9 @@ internal sealed partial class AccountStores : IInternalSubscriber
     public MessageLog Log { get; }
 
     public RetainedMessages Retained { get; }
+
+    /// <summary>Null unless the servers of a cluster keep these stores at a hub.</summary>
+    public RollCall? RollCall { get; }
 
     public InternalPublishers Publishers { get; }
 
@@ -149,7 +153,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         var own = HeaderBlock.Find(message.Headers, MqttHeaders.MessageId);
         var id = own.StartsWith(MqttHeaders.OwnIdPrefix) ? SHA256.HashData([.. own, (byte)' ', .. Encoding.UTF8.GetBytes(subscription.Filter)]) : [];
         id = Encoding.ASCII.GetBytes(Convert.ToHexString(id));
-        Log.Stream.Add(sender, NewRecord.Of(SessionSubscription.InboxSubjectOf(key), replyTo: [], id, headers, message.Payload), leavesSoon: true);
+        Log.Add(sender, NewRecord.Of(SessionSubscription.InboxSubjectOf(key), replyTo: [], id, headers, message.Payload), leavesSoon: true);
     }
 
     /// <summary>The headers of a copy in an inbox, which say all that its subscription would.</summary>
@@ -162,7 +166,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttHeaders.IsRetained(message.Headers) ? "1"u8 : "0"u8);
         return HeaderBlock.Rewrite(
             MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan,
-            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:");
+            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:", MqttRunHeader.Start);
     }
 
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>
@@ -197,7 +201,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
     }
 
     private void AddToLog(StreamingConnection? sender, scoped ReadOnlySpan<byte> subject, in PublishedMessage message, scoped ReadOnlySpan<byte> id) =>
-        Log.Stream.Add(
+        Log.Add(
             sender ?? Log.Stream.Server, NewRecord.Of(subject, replyTo: [], id, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload));
 
     /// <summary>Sends the copy for other logs, if another server has asked for it.</summary>

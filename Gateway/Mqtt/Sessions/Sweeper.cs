@@ -133,9 +133,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     private async Task TendSessionsAsync()
     {
+        var reachable = await CallRollAsync();
         var (now, away) = (stores.Sessions.Now, 0);
         var longest = settings.Options.Mqtt.MaxSessionExpiry is { Ticks: > 0 } limit ? (uint?)Math.Min(uint.MaxValue, Math.Ceiling(limit.TotalSeconds)) : null;
-        var reachable = new Dictionary<string, bool>(StringComparer.Ordinal);
         List<Func<Task>> work = [];
         List<StoredSession> owing = [];
         foreach (var (key, entry) in _sessions)
@@ -202,6 +202,23 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         {
             await Task.WhenAll(page.Select(static start => start()));
         }
+    }
+
+    /// <summary>Answers for this server, and says of each server with sessions and without a route whether it may still reach the hub.</summary>
+    private async Task<Dictionary<string, bool>> CallRollAsync()
+    {
+        var reachable = new Dictionary<string, bool>(StringComparer.Ordinal);
+        if (stores.RollCall is { } call)
+        {
+            await call.AnswerAsync(owners.Server);
+            var servers = _sessions.Values.Select(static entry => entry.Session.Record?.Server).OfType<string>().ToHashSet(StringComparer.Ordinal);
+            foreach (var server in servers.Where(server => server != owners.Server))
+            {
+                reachable[server] = owners.IsReachable(server) || await call.TryAskAsync(server);
+            }
+        }
+
+        return reachable;
     }
 
     private async Task DropWillAsync(StoredSession session)

@@ -75,6 +75,15 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
         return isAwaited;
     }
 
+    /// <inheritdoc cref="InternalPublisher.FindPayloadLimit"/>
+    public int FindPayloadLimit(ReadOnlySpan<byte> subject)
+    {
+        var publisher = _publishers.Rent();
+        var bytes = publisher.FindPayloadLimit(subject);
+        _publishers.Return(publisher);
+        return bytes;
+    }
+
     public void Notify() => _publishers.SendWithHeaders(_notices, headers: [], payload: []);
 
     /// <summary>Sends a request such as <c>STREAM.INFO.NAME</c>, and returns its answer, which may be a refusal.</summary>

@@ -22,7 +22,7 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// </summary>
 /// <param name="settings">The name of the stream, its creation time, and as its only subject the prefix with a wildcard.</param>
 /// <param name="hub">The way to the hub.</param>
-/// <param name="maxPayloadBytes">The size of the largest message that may be sent there.</param>
+/// <param name="maxPayloadBytes">The limit of the leaf for a message. That of the hub may be lower.</param>
 /// <param name="services">The clock, and the count of refusals.</param>
 internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings), IPublishTarget
 {
@@ -35,7 +35,11 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     private static readonly string[] HubHeaders =
         ["Nats-Msg-Id:", "Nats-Stream:", "Nats-Subject:", "Nats-Sequence:", "Nats-Time-Stamp:", "Nats-Num-Pending:", "Nats-Last-Sequence:"];
 
+    /// <summary>The headers that guard a message against a repetition, a replaced connection and later messages.</summary>
+    private static readonly string[] Safeguards = ["Nats-Msg-Id:", "Nmqtt-Nats-Msg-Id:", "Nats-Expected-", "Nmqtt-Held:", MqttRunHeader.Start];
+
     private readonly string _prefix = settings.Subjects[0][..^1];
+    private readonly byte[] _anySubject = Encoding.UTF8.GetBytes(settings.Subjects[0][..^1] + "any");
 
     /// <summary>Completes when a sender has been told of its last message. Its refusals must be noted in the order of its messages.</summary>
     private readonly ConditionalWeakTable<RefusalNotes, Task> _answered = [];
@@ -48,9 +52,9 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     /// <summary>Whether the servers of the leaf are told of each new message, for <see cref="FollowAsync"/>.</summary>
     public bool IsFollowed { get; init; }
 
-    public override int MaxMessageBytes => maxPayloadBytes;
+    public override int MaxMessageBytes => Math.Min(maxPayloadBytes, hub.FindPayloadLimit(_anySubject));
 
-    public override bool IsReachable => hub.Reaches(Encoding.UTF8.GetBytes(_prefix + "any"));
+    public override bool IsReachable => hub.Reaches(_anySubject);
 
     /// <summary>The log is read this often without a notice, since one may be lost.</summary>
     private TimeSpan PollInterval => CallTimes.Of(services.Time).JobPause * 3;
@@ -211,7 +215,11 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         const string Other = "Nats-Expected-Last-Subject-Sequence-Subject";
         var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
         var sent = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
-        return sent.Length + payload.Length > maxPayloadBytes
+        var roomBytes = MaxMessageBytes - payload.Length;
+
+        // A publisher may not know of these bytes. Its message is better stored without them than acknowledged and dropped.
+        sent = sender is not null && sent.Length > roomBytes ? HeaderBlock.Rewrite(sent, "", Safeguards) : sent;
+        return sent.Length > roomBytes
             ? RefuseAsync(TooLarge)
             : ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
     }
@@ -241,7 +249,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
             if (bytes > room)
             {
                 parts.Add([]);
-                room = maxPayloadBytes - ScanRoomBytes;
+                room = MaxMessageBytes - ScanRoomBytes;
             }
 
             parts[^1].Add(filter);

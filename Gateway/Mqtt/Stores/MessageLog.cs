@@ -1,5 +1,8 @@
+using System.Buffers;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Stores;
@@ -44,6 +47,30 @@ internal sealed class MessageLog
 
     /// <summary>The last sequence, which includes all that was acknowledged before the call.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
+
+    /// <summary>As <see cref="MqttStream.Add"/>. A message that would wait for room gets the <see cref="MqttRunHeader"/> of its sender.</summary>
+    public void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
+    {
+        if (sender.Refusals is not { Ticket: not RefusalNotes.NoTicket } notes)
+        {
+            Stream.Add(sender, message, leavesSoon);
+            return;
+        }
+
+        var buffer = ArrayPool<byte>.Shared.Rent(message.Headers.Length + MqttRunHeader.MaxBytes);
+        var headers = MqttRunHeader.Add(message.Headers, notes.Run, buffer);
+        Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
+        ArrayPool<byte>.Shared.Return(buffer);
+    }
+
+    /// <summary>A message that has waited, as a part of a new run.</summary>
+    public HeldRecord Renew(HeldRecord held, long run)
+    {
+        var message = Stream.Open(held);
+        var others = HeaderBlock.Rewrite(message.Headers, "", MqttRunHeader.Start);
+        var headers = MqttRunHeader.Add(others, run, new byte[others.Length + MqttRunHeader.MaxBytes]);
+        return NewRecord.Of(held.Message.Subject, replyTo: [], held.Message.MessageId, headers, message.Payload).Hold();
+    }
 
     /// <summary>Replaces all patterns of a reader, as <see cref="Change"/> does with some.</summary>
     public void Set(ILogReader reader, string[] patterns, ulong end)

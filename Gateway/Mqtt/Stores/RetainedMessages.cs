@@ -30,6 +30,9 @@ internal sealed class RetainedMessages(MqttStream stream)
     /// <summary>A server that stands still for longer than this can store an old retained message when it wakes.</summary>
     private const string FenceHeaders = "NATS/1.0\r\nNats-TTL: 86400\r\n\r\n";
 
+    /// <summary>A message that waits is to be given to <see cref="RenewAsync"/> this often, so that it misses no empty one.</summary>
+    public static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(ClearedSeconds / 5);
+
     private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
 
     private readonly SharedCall<ulong> _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
@@ -75,7 +78,7 @@ internal sealed class RetainedMessages(MqttStream stream)
         {
             return new HeldSince(await ReadEndAsync(), now);
         }
-        catch (Exception exception) when (exception.IsFailedCall())
+        catch (Exception exception) when (exception.IsFailedCall() || exception is MqttException)
         {
             return null;
         }
@@ -93,7 +96,7 @@ internal sealed class RetainedMessages(MqttStream stream)
                 return null;
             }
         }
-        catch (Exception exception) when (exception.IsFailedCall())
+        catch (Exception exception) when (exception.IsFailedCall() || exception is MqttException)
         {
             // The write shows whether the stream has failed, and the rules for refusals say what follows.
         }

@@ -28,6 +28,8 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
     /// <summary>Whether the hub has yet to say which streams it has, or another server of the leaf may have created them since.</summary>
     public bool MayExist => !_hasAnswered || _hub.HasListener;
 
+    public bool IsOfCluster => settings.Options.Cluster is not null;
+
     /// <summary>Null until all are known, and once one is gone.</summary>
     public MqttStreams? Current => _streams is [{ IsGone: false } sessions, { IsGone: false } log, { IsGone: false } retained]
         ? new(sessions.Settings, log.Settings, retained.Settings)

@@ -37,6 +37,10 @@ public sealed class InternalPublisher
     /// <summary>Whether a subscriber may be waiting on this subject, not counting those that listen to everything. Always true with an uplink.</summary>
     public bool IsAwaited(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).IsAwaited;
 
+    /// <summary>The size beyond which no hub or leaf that wants a subject takes a message.</summary>
+    public int FindPayloadLimit(ReadOnlySpan<byte> subject) =>
+        _dispatcher.Match(subject).Peers.Max(static peer => (peer as PacedPeer)?.MaxPayloadBytes) ?? int.MaxValue;
+
     /// <summary>Whether this is the reply subject of a request that this server has brought from another account, where its client has gone since.</summary>
     public bool IsAbandoned(ReadOnlySpan<byte> subject)
     {

@@ -6,6 +6,7 @@ using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Records.Retries;
+using Bayou.TestKit;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -14,6 +15,8 @@ namespace Bayou.Unit.Gateway.Mqtt;
 /// <summary>Messages that wait for a stream which the test plays. Each call to that stream takes a minute of the clock, and there are no pauses.</summary>
 public sealed class HeldBackPublishesTests
 {
+    private const ushort LastId = 9;
+
     private readonly Surroundings _around = new();
     private readonly HeldBackPublishes _held;
 
@@ -24,31 +27,62 @@ public sealed class HeldBackPublishesTests
     {
         var absent = new PublishVerdict(Place: 0, PublishRefusal.LeadershipLost);
         _around.VerdictAt = minute => minute < 3 ? absent : minute < 6 ? absent with { IsInDoubt = true } : null;
-        Add(first, "waits");
-        await _around.Acknowledged.Task;
-        Assert.Equal(["waits"], _around.Stored);
+        Add(first, LastId, "waits");
+        Assert.Equal(["waits"], await _around.RunAsync());
+    }
+
+    /// <summary>The mark of a cleared topic lasts ten minutes, and only the first message is tried while there is no room.</summary>
+    [Theory, InlineData(1), InlineData(HeldBackPublishes.MaxCount)]
+    public async Task RetainedMessageBehindOthers_IsGivenUp_WhileItsTopicShowsThatItWasCleared(int otherCount)
+    {
+        _around.VerdictAt = static minute => minute < 30 ? new(Place: 0, PublishRefusal.TooManyBytes) : null;
+        _around.IsCleared = static (subject, minute) => subject == "cleared" && minute is >= 5 and < 15;
+        Add(PublishRefusal.TooManyBytes, id: 1, [.. Enumerable.Repeat("other", otherCount)]);
+        Add(PublishRefusal.None, LastId, "cleared", "last");
+        Assert.Equal(["other", "last"], (await _around.RunAsync()).Distinct());
+    }
+
+    [Fact]
+    public void MessagesOfOneRound_AllWait_IfTheEarlierOnesAreStoredMeanwhile()
+    {
+        var notes = new RefusalNotes { Ticket = 0 };
+        notes.HoldBack([_around]);
+        notes.BeginRun();
+        notes.HoldBack([]);
+        Assert.True(notes.IsHeldBack(_around));
+        notes.BeginRun();
+        Assert.False(notes.IsHeldBack(_around));
     }
 
     /// <summary>Adds a round whose last message has an acknowledgement.</summary>
-    private void Add(PublishRefusal reason, params string[] subjects) => _held.TryAdd(
-        [new AckPacket(PacketKind.PubAck, 1)],
+    private void Add(PublishRefusal reason, ushort id, params string[] subjects) => _held.Add(
+        [new AckPacket(PacketKind.PubAck, id)],
         [.. subjects.Select((subject, place) => new RefusedPublish(place == subjects.Length - 1 ? 0 : -2, new(Place: 0, reason), _around, Hold(subject)))],
-        since: null);
+        new HeldSince(End: 0, DateTimeOffset.UnixEpoch));
 
     private static HeldRecord Hold(string subject) => NewRecord.Of(Encoding.ASCII.GetBytes(subject), replyTo: [], messageId: [], headers: [], []).Hold();
 
     /// <summary>The connection and the stream.</summary>
     private sealed class Surroundings : IHeldPublisher, IPublishTarget
     {
+        private readonly TaskCompletionSource _begun = new();
+        private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly List<string> _stored = [];
         private int _minute;
 
         public FakeTimeProvider Time { get; } = new();
 
         public Func<int, PublishVerdict?> VerdictAt { get; set; } = static _ => null;
 
-        public List<string> Stored { get; } = [];
+        public Func<string, int, bool> IsCleared { get; set; } = static (_, _) => false;
 
-        public TaskCompletionSource Acknowledged { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        /// <summary>Lets the tries begin, and returns the stored subjects once the last acknowledgement is sent.</summary>
+        public async Task<List<string>> RunAsync()
+        {
+            _begun.SetResult();
+            await _ended.Task.WaitAsync(Timeouts.Long);
+            return _stored;
+        }
 
         public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
         {
@@ -58,7 +92,7 @@ public sealed class HeldBackPublishesTests
             }
             else
             {
-                Stored.Add(Encoding.ASCII.GetString(message.Subject));
+                _stored.Add(Encoding.ASCII.GetString(message.Subject));
             }
 
             sender.OnPublishesCompleted(1);
@@ -76,13 +110,23 @@ public sealed class HeldBackPublishesTests
 
         public bool IsOutdated(RefusedPublish refused) => false;
 
-        public ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since) => new(refused.Message);
+        public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, long run)
+        {
+            await _begun.Task;
+            return IsCleared(Encoding.ASCII.GetString(refused.Message!.Message.Subject), _minute) ? null : refused.Message;
+        }
 
         public ReasonCode Judge(RefusedPublish refused, bool isAcknowledged) => throw new MqttException(ReasonCode.QuotaExceeded, "a message is in doubt");
 
-        public void Acknowledge(AckPacket ack) => Acknowledged.TrySetResult();
+        public void Acknowledge(AckPacket ack)
+        {
+            if (ack.Id == LastId)
+            {
+                _ended.SetResult();
+            }
+        }
 
-        public void Fail(Exception exception) => Acknowledged.TrySetException(exception);
+        public void Fail(Exception exception) => _ended.TrySetException(exception);
 
         private PublishVerdict? Call()
         {

@@ -8,6 +8,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -76,6 +77,15 @@ public sealed class HubStreamTests : IDisposable
     {
         Answer("$JS.hub.API.>", static _ => "", "NATS/1.0 503\r\n\r\n");
         Assert.DoesNotContain("0.5.0", (await Assert.ThrowsAsync<MqttException>(() => _stream.ScanAsync([], 0, 1))).Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>A failure would end the connection, also for a message of QoS 0.</summary>
+    [Fact]
+    public async Task RetainedMessageThatWaits_IsLeftToTheRulesForRefusals_IfTheHubIsAway()
+    {
+        var (retained, held) = (new RetainedMessages(_stream), NewRecord.Of("a"u8, replyTo: [], messageId: [], headers: [], "on"u8).Hold());
+        Assert.Null(await retained.MarkAsync(DateTimeOffset.UnixEpoch));
+        Assert.NotNull(await retained.RenewAsync(held, new HeldSince(End: 0, DateTimeOffset.UnixEpoch)));
     }
 
     [Fact]

@@ -1,0 +1,31 @@
+using System.Globalization;
+using System.Text.Unicode;
+
+namespace Bayou.Grains.Shared.Headers;
+
+/// <summary>
+/// Names the messages that one device sends to the log of MQTT without waiting for an answer in between. Once one of such a run finds no room, the log refuses
+/// the rest too, so that none overtakes it. Each further try is a new run.
+/// </summary>
+public static class MqttRunHeader
+{
+    public const string Start = "Nmqtt-Run:";
+
+    /// <summary>The most bytes by which <see cref="Add"/> makes a block longer.</summary>
+    public const int MaxBytes = 32;
+
+    private static ReadOnlySpan<byte> Name => "Nmqtt-Run"u8;
+
+    /// <summary>Copies a block that has at least one header, with this one behind the others.</summary>
+    public static ReadOnlySpan<byte> Add(ReadOnlySpan<byte> headers, long run, Span<byte> buffer)
+    {
+        var lines = HeaderBlock.LinesOf(headers);
+        lines.CopyTo(buffer);
+        Utf8.TryWrite(buffer[lines.Length..], CultureInfo.InvariantCulture, $"{Start}{run:x}\r\n\r\n", out var addedBytes);
+        return buffer[..(lines.Length + addedBytes)];
+    }
+
+    /// <summary>The run of a message; null for none.</summary>
+    public static long? Read(ReadOnlySpan<byte> headers) =>
+        long.TryParse(HeaderBlock.Find(headers, Name), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var run) ? run : null;
+}

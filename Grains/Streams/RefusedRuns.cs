@@ -1,0 +1,57 @@
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
+
+namespace Bayou.Grains.Streams;
+
+/// <summary>As the leader of a log of MQTT: the <see cref="MqttRunHeader">runs</see> of which a message has found no room. On the channel's worker.</summary>
+internal sealed class RefusedRuns(RecordEncryption encryption)
+{
+    private const int MaxCount = 16_384;
+
+    /// <summary>The rest of a run follows at once, and its sender waits for much less than this minute.</summary>
+    private const long RememberedNanoseconds = 60_000_000_000;
+
+    private readonly HashSet<long> _runs = [];
+    private readonly Queue<(long Run, long Time)> _oldest = new();
+
+    /// <summary>Notes a batch that is refused as a whole.</summary>
+    public void Add(in RecordBatch batch, long now)
+    {
+        foreach (var record in batch)
+        {
+            Add(record, now);
+        }
+    }
+
+    /// <summary>Notes a message that has found no room, and refuses one that would overtake such a message. Any other keeps its verdict.</summary>
+    public PublishVerdict? Judge(in Record record, PublishVerdict? verdict, long now, int place)
+    {
+        if (verdict is { Reason: PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject })
+        {
+            Add(record, now);
+        }
+
+        while (_oldest.TryPeek(out var oldest) && now - oldest.Time > RememberedNanoseconds)
+        {
+            _runs.Remove(_oldest.Dequeue().Run);
+        }
+
+        return verdict is null && _runs.Count > 0 && RunOf(record) is { } run && _runs.Contains(run) ? new(place, PublishRefusal.TooManyBytes) : verdict;
+    }
+
+    private void Add(in Record record, long now)
+    {
+        if (RunOf(record) is { } run && _runs.Add(run))
+        {
+            _oldest.Enqueue((run, now));
+        }
+
+        if (_oldest.Count > MaxCount)
+        {
+            _runs.Remove(_oldest.Dequeue().Run);
+        }
+    }
+
+    private long? RunOf(in Record record) => MqttRunHeader.Read(record.IsEncrypted ? encryption.OpenHeaders(record.Headers) : record.Headers);
+}
