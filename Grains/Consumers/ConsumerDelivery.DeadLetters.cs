@@ -20,6 +20,9 @@ internal sealed partial class ConsumerDelivery
     /// <summary>The reasons that clients gave for terminated messages. They are in no log.</summary>
     private Dictionary<ulong, string>? _reasons;
 
+    /// <summary>How the ids of letters begin whose answers were lost. Their next tries must have the same ids.</summary>
+    private Dictionary<ulong, string?>? _doubtedOrigins;
+
     /// <summary>The last work on letters. Storing and sending again take turns, or a message that is sent again could end for its earlier letter.</summary>
     private Task _letterWork = Task.CompletedTask;
 
@@ -151,6 +154,7 @@ internal sealed partial class ConsumerDelivery
     private void NoteNewLetter(ulong sequence)
     {
         _hasNewLetters = true;
+        _doubtedOrigins?.Remove(sequence);
         if (!KeysWaitForLetters)
         {
             _order?.Finish(sequence);
@@ -203,7 +207,7 @@ internal sealed partial class ConsumerDelivery
             OnFailed(exception);
         }
 
-        (_isStoring, _refusal, _reasons, _triedTo) = (false, null, null, 0);
+        (_isStoring, _refusal, _reasons, _doubtedOrigins, _triedTo) = (false, null, null, null, 0);
     }
 
     /// <summary>One try for the next letters; false if a pause is to follow.</summary>
@@ -225,11 +229,15 @@ internal sealed partial class ConsumerDelivery
         // A parked message is due if keys no longer wait. Its letter is stored.
         var parked = due.FindAll(failed.IsParked);
         var outcome = await Letters!.StoreAsync(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
-            new DeadLetter(sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence)))]);
+            new DeadLetter(
+                sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence),
+                _doubtedOrigins?.GetValueOrDefault(sequence)))]);
         if (IsStopped || plan != _plan)
         {
             return false;
         }
+
+        outcome.InDoubt.ForEach(sequence => (_doubtedOrigins ??= []).TryAdd(sequence, outcome.Origin));
 
         // A message that is given up again loses its earlier letter once it has a new one, or if the new one needs the room.
         foreach (var sequence in outcome.Stored.Concat(outcome.LackRoom))
@@ -240,6 +248,7 @@ internal sealed partial class ConsumerDelivery
         foreach (var sequence in parked.Concat(outcome.Stored).Concat(outcome.Gone).Where(failed.IsGivenUp))
         {
             _reasons?.Remove(sequence);
+            _doubtedOrigins?.Remove(sequence);
             if (Settings.KeyWaits && !Channel.IsDeleted(sequence))
             {
                 failed.Park(sequence);

@@ -341,6 +341,45 @@ public sealed class OrderedConsumerTests
     }
 
     [Fact]
+    public async Task LetterWhoseAnswerIsLost_IsStoredOnce_ThoughAnotherIsSentAgainMeanwhile()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = true });
+        await fixture.PublishAsync("s.a", "s.b");
+        await ReceiveAsync(fixture, 1, 2);
+        await TerminateAsync(fixture, consumer, 1);
+        fixture.LosesAnswers = true;
+        await consumer.AcknowledgeAsync([new(2, AckMeaning.Ended)], isConfirmed: true);
+        await fixture.UntilAsync(() => Task.FromResult(dead.LastSequence == 2));
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        fixture.LosesAnswers = false;
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
+        Assert.Equal(2UL, dead.LastSequence);
+    }
+
+    /// <summary>The id of the earlier letter must not be used again, or the new one would count as a duplicate.</summary>
+    [Fact]
+    public async Task MessageThatFailsAgain_GetsANewLetter_ThoughTheAnswerToItsFirstWasLost()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = true });
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        fixture.LosesAnswers = true;
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended)], isConfirmed: true);
+        await fixture.UntilAsync(() => Task.FromResult(dead.LastSequence == 1));
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        fixture.LosesAnswers = false;
+        await ReceiveAsync(fixture, 1, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        Assert.Equal(2UL, dead.LastSequence);
+    }
+
+    [Fact]
     public async Task StreamForLetters_CannotChangeWhileAKeyWaitsForOne()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
