@@ -11,8 +11,8 @@ public static class MqttRunHeader
 {
     public const string Start = "Nmqtt-Run:";
 
-    /// <summary>The most bytes by which <see cref="Add"/> makes a block longer.</summary>
-    public const int MaxBytes = 32;
+    /// <summary>The bytes by which <see cref="Add"/> makes a block longer.</summary>
+    public const int Bytes = 28;
 
     private static ReadOnlySpan<byte> Name => "Nmqtt-Run"u8;
 
@@ -21,9 +21,12 @@ public static class MqttRunHeader
     {
         var lines = HeaderBlock.LinesOf(headers);
         lines.CopyTo(buffer);
-        Utf8.TryWrite(buffer[lines.Length..], CultureInfo.InvariantCulture, $"{Start}{run:x}\r\n\r\n", out var addedBytes);
+        Utf8.TryWrite(buffer[lines.Length..], CultureInfo.InvariantCulture, $"{Start}{run:x16}\r\n\r\n", out var addedBytes);
         return buffer[..(lines.Length + addedBytes)];
     }
+
+    /// <summary>Whether the end of a block is this header and no other.</summary>
+    public static bool IsAllOf(ReadOnlySpan<byte> end) => end.IndexOf((byte)'\r') == Bytes - 2 && end.Length == Bytes + 2 && end.StartsWith("Nmqtt-Run:"u8);
 
     /// <summary>The run of a message; null for none.</summary>
     public static long? Read(ReadOnlySpan<byte> headers) =>

@@ -57,7 +57,7 @@ internal sealed class MessageLog
             return;
         }
 
-        var buffer = ArrayPool<byte>.Shared.Rent(message.Headers.Length + MqttRunHeader.MaxBytes);
+        var buffer = ArrayPool<byte>.Shared.Rent(message.Headers.Length + MqttRunHeader.Bytes);
         var headers = MqttRunHeader.Add(message.Headers, notes.Run, buffer);
         Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
         ArrayPool<byte>.Shared.Return(buffer);
@@ -68,7 +68,7 @@ internal sealed class MessageLog
     {
         var message = Stream.Open(held);
         var others = HeaderBlock.Rewrite(message.Headers, "", MqttRunHeader.Start);
-        var headers = MqttRunHeader.Add(others, run, new byte[others.Length + MqttRunHeader.MaxBytes]);
+        var headers = MqttRunHeader.Add(others, run, new byte[others.Length + MqttRunHeader.Bytes]);
         return NewRecord.Of(held.Message.Subject, replyTo: [], held.Message.MessageId, headers, message.Payload).Hold();
     }
 

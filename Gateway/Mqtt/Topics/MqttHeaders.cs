@@ -12,6 +12,9 @@ internal static class MqttHeaders
     private static readonly byte[][] PlainBlocks =
         [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\n{MqttQosHeader.Start}{qos}\r\n\r\n"))];
 
+    /// <summary>The place of the digit in a plain block.</summary>
+    private static readonly int QosAt = PlainBlocks[0].Length - 5;
+
     public static ReadOnlySpan<byte> Prefix => "Nmqtt-"u8;
 
     /// <summary>
@@ -60,16 +63,18 @@ internal static class MqttHeaders
     /// <summary>The block of a message that has nothing but its QoS.</summary>
     public static byte[] Plain(int qos) => PlainBlocks[qos];
 
-    /// <summary>Whether a block is one of <see cref="Plain"/>, as nearly all are.</summary>
-    public static bool IsPlain(ReadOnlySpan<byte> headers) =>
-        headers.Length == PlainBlocks[0].Length && headers[^5] - '0' is >= 0 and <= 2 and var qos && headers.SequenceEqual(PlainBlocks[qos]);
+    /// <summary>Whether a block is one of <see cref="Plain"/>, as nearly all are. In the log it also has a <see cref="MqttRunHeader"/>.</summary>
+    public static bool IsPlain(ReadOnlySpan<byte> headers) => headers.Length > QosAt && headers[QosAt] - '0' is >= 0 and <= 2 and var qos
+        && (headers.SequenceEqual(PlainBlocks[qos])
+            || (PlainBlocks[qos].AsSpan(..^LineEnd.Length) is var lines && headers.StartsWith(lines) && MqttRunHeader.IsAllOf(headers[lines.Length..])));
 
     /// <summary>The QoS in a header; 0 if there is none.</summary>
     public static byte ReadQos(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name) =>
         HeaderBlock.Find(headers, name) is [>= (byte)'1' and <= (byte)'2' and var digit] ? (byte)(digit - '0') : default;
 
     /// <summary>The QoS with which a message was published.</summary>
-    public static byte ReadQos(ReadOnlySpan<byte> headers) => headers.IsEmpty ? default : IsPlain(headers) ? (byte)(headers[^5] - '0') : ReadQos(headers, Pub);
+    public static byte ReadQos(ReadOnlySpan<byte> headers) =>
+        headers.IsEmpty ? default : IsPlain(headers) ? (byte)(headers[QosAt] - '0') : ReadQos(headers, Pub);
 
     /// <summary>The highest QoS with which a stored message is sent.</summary>
     public static byte ReadSentQos(ReadOnlySpan<byte> headers) => IsPlain(headers) || HeaderBlock.Find(headers, Ordered).IsEmpty ? ReadQos(headers) : default;
