@@ -25,8 +25,8 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
         _secured = stream as SslStream;
         RemoteEndPoint = socket.RemoteEndPoint as IPEndPoint;
 
-        // With zero-byte reads, an idle connection holds no buffer.
-        var options = new StreamPipeReaderOptions(pool, pool.MaxBufferSize, minimumReadSize: 4096, leaveOpen: true, useZeroByteReads: true);
+        // A server dials few connections, so each keeps its buffer while it waits. A read of zero bytes first would cost a system call each time.
+        var options = new StreamPipeReaderOptions(pool, pool.MaxBufferSize, minimumReadSize: 4096, leaveOpen: true);
         Input = PipeReader.Create(_stream, options);
     }
 

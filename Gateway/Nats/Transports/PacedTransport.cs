@@ -7,8 +7,8 @@ using Bayou.Records.Network;
 namespace Bayou.Gateway.Transports;
 
 /// <summary>
-/// A connection whose connection may be very slow. It writes in pieces to see that the connection makes progress and how fast, and lets a PONG overtake what
-/// waits: behind hours of messages the other server would take this one for dead.
+/// A connection that may be very slow. It writes in pieces to see that it makes progress and how fast, and lets a PONG overtake what waits:
+/// behind hours of messages the other server would take this one for dead.
 /// </summary>
 /// <param name="inner">The connection.</param>
 /// <param name="bytesPerSecond">The speed below which the connection counts as slow.</param>
