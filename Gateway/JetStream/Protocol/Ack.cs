@@ -103,8 +103,10 @@ internal readonly ref struct AckSubject
 
     private static bool TryTakeNumber(scoped ref ReadOnlySpan<byte> rest, out ulong number)
     {
-        var token = TakeToken(ref rest);
-        return Utf8Parser.TryParse(token, out number, out var length) && length == token.Length;
+        // The parser stops at the dot by itself, which saves a search for each of the five numbers of an ack.
+        var isNumber = Utf8Parser.TryParse(rest, out number, out var length) && (length == rest.Length || rest[length] == SubjectRules.Separator);
+        rest = rest[Math.Min(length + 1, rest.Length)..];
+        return isNumber;
     }
 }
 

@@ -36,6 +36,8 @@ public sealed class DeliveryTests
     [InlineData("$JS.ACK.S.D.1.2.3.4.")]
     [InlineData("$JS.ACK.S.D.1.2.3.4.5.6")]
     [InlineData("$JS.ACK.S.D.1.2.x.4.5")]
+    [InlineData("$JS.ACK.S.D.1.2x3.4.5")]
+    [InlineData("$JS.ACK.S.D.1.2.3.4.5x")]
     [InlineData("$JS.ACK.S.D.1.2.-3.4.5")]
     [InlineData("$JS.API.S.D.1.2.3.4.5")]
     public void OtherSubject_IsNoAck(string subject) => Assert.False(AckSubject.TryParse(Encoding.UTF8.GetBytes(subject), out _));
