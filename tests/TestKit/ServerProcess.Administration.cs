@@ -10,6 +10,8 @@ public sealed partial class ServerProcess
     private static readonly HttpClient Http = new();
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
+    private Task _lastScrape = Task.CompletedTask;
+
     /// <summary>A page of the monitoring port, such as <c>/streaming/serverz</c>.</summary>
     public async Task<JsonElement> GetPageAsync(string page) =>
         await TryGetPageAsync(page) ?? throw new InvalidOperationException($"There is no page {page}.");
@@ -78,9 +80,24 @@ public sealed partial class ServerProcess
     /// <summary>The value in the one line of the metrics that has a text.</summary>
     public async Task<double> ReadMetricAsync(string text)
     {
-        using var http = new HttpClient();
-        var lines = (await http.GetStringAsync(new Uri(Monitoring, "/metrics"))).Split('\n');
+        var lines = (await ScrapeAsync()).Split('\n');
         var found = lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal));
         return double.Parse(found.Split(' ')[1], CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>One scrape at a time: the exporter gives a scrape that meets another one the figures of that, which may be from before the call.</summary>
+    private async Task<string> ScrapeAsync()
+    {
+        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            await Interlocked.Exchange(ref _lastScrape, turn.Task);
+            using var http = new HttpClient();
+            return await http.GetStringAsync(new Uri(Monitoring, "/metrics"));
+        }
+        finally
+        {
+            turn.SetResult();
+        }
     }
 }

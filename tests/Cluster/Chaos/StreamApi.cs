@@ -39,7 +39,8 @@ internal static class StreamApi
     public static async Task<JsonDocument> AskAsync(NatsConnection connection, string subject, object? request)
     {
         using var timeout = new CancellationTokenSource(Timeouts.Long);
-        while (true)
+        var refusal = "none";
+        for (; !timeout.IsCancellationRequested; await Task.Delay(Pause))
         {
             if (await TryAskAsync(connection, subject, request) is { } answer)
             {
@@ -48,11 +49,12 @@ internal static class StreamApi
                     return answer;
                 }
 
+                refusal = answer.RootElement.ToString();
                 answer.Dispose();
             }
-
-            await Task.Delay(Pause, timeout.Token);
         }
+
+        throw new TimeoutException($"{subject} has not succeeded. Its last refusal: {refusal}");
     }
 
     /// <summary>Sends a request once; null if no answer comes in time.</summary>

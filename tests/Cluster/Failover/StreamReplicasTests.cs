@@ -51,13 +51,24 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         await using var connection = await ServerCluster.ConnectAsync(cluster.Nodes);
         await StreamApi.CreateAsync(connection, _stream, replicas: 3);
         await UntilAsync(connection, current: 2);
-        var preferred = (await InspectAsync(connection)).Followers[0].GetProperty("name").GetString();
-        using var unknown = await StreamApi.TryAskAsync(connection, "STREAM.LEADER.STEPDOWN." + _stream, new { placement = new { preferred = "z" } });
-        Assert.Equal(10005, StreamApi.ErrorOf(unknown!));
+        await Eventually.HoldsAsync(async () => await StepDownAsync("z") == 10005);
 
-        using var answer = await StreamApi.AskAsync(connection, "STREAM.LEADER.STEPDOWN." + _stream, new { placement = new { preferred } });
+        // Each try names a follower of that moment: after a late answer, the server of the try before may lead already.
+        string? preferred = null;
+        await Eventually.HoldsAsync(async () =>
+        {
+            preferred = (await InspectAsync(connection)).Followers[0].GetProperty("name").GetString();
+            return await StepDownAsync(preferred) is null;
+        });
         Assert.Equal(preferred, (await InspectAsync(connection)).Leader);
         using var deleted = await StreamApi.AskAsync(connection, "STREAM.DELETE." + _stream, request: null);
+
+        async Task<int?> StepDownAsync(string? server)
+        {
+            var request = new { placement = new { preferred = server } };
+            using var answer = await StreamApi.TryAskAsync(connection, "STREAM.LEADER.STEPDOWN." + _stream, request, Timeouts.Long);
+            return answer is null ? 0 : StreamApi.ErrorOf(answer);
+        }
     }
 
     [Fact]
