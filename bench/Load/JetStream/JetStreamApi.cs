@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Load.Nats;
+using Bayou.Load.Protocol;
 
 namespace Bayou.Load.JetStream;
 
@@ -128,6 +129,29 @@ public sealed class JetStreamApi
             ["replay_policy"] = "instant",
         };
         Request($"CONSUMER.CREATE.{stream}.{name}", new JsonObject { ["stream_name"] = stream, ["config"] = config });
+    }
+
+    /// <summary>Reads a snapshot of a stream on another connection, and keeps nothing of it but the size of each chunk.</summary>
+    public void ReadSnapshot(string stream, NatsConnection chunks, Action<int> count)
+    {
+        var inbox = UniqueName.Inbox();
+        chunks.Subscribe(inbox);
+        chunks.RoundTrip();
+        Request($"STREAM.SNAPSHOT.{stream}", new JsonObject { ["deliver_subject"] = inbox });
+        Message chunk;
+        while (!(chunk = chunks.Receive()).Payload.IsEmpty)
+        {
+            count(chunk.Payload.Length);
+            if (!chunk.ReplyTo.IsEmpty)
+            {
+                chunks.Publish(Encoding.UTF8.GetString(chunk.ReplyTo), replyTo: null, []);
+            }
+        }
+
+        if (!chunk.Headers.IsEmpty && !chunk.Headers.StartsWith("NATS/1.0 204"u8))
+        {
+            throw new LoadException($"A snapshot has ended with {Encoding.UTF8.GetString(chunk.Headers).Trim()}.");
+        }
     }
 
     /// <summary>Parses an answer of the API, and throws if it is an error. An empty answer is the status for "no responders".</summary>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Bayou.Load.Logs;
 using Bayou.Load.Scenarios;
 
 namespace Bayou.Load.JetStream;
@@ -20,7 +19,7 @@ public sealed class JetStreamOptions
     public Option<int> PullBatch { get; } =
         new("--pull-batch") { Description = "Messages that a pull consumer asks for ahead", DefaultValueFactory = _ => 512 };
 
-    public Func<Crew, IDurableLog> Bind(ParseResult parse, int maxInFlight)
+    public Func<Crew, JetStreamStream> Bind(ParseResult parse, int maxInFlight)
     {
         var settings = new JetStreamSettings(
             parse.GetRequiredValue(Storage), parse.GetValue(Replicas), maxInFlight, parse.GetValue(Pull), parse.GetValue(PullBatch), parse.GetValue(Compress))

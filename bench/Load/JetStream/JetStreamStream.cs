@@ -10,22 +10,24 @@ public sealed class JetStreamStream : IDurableLog
 {
     private readonly JetStreamSettings _settings;
     private readonly JetStreamApi _api;
-    private readonly string _name = "load-" + UniqueName.Token();
-    private readonly string _subject = UniqueName.Subject();
 
     public JetStreamStream(Crew crew, JetStreamSettings settings)
     {
         _settings = settings;
         _api = new JetStreamApi(crew.Connect("load-api"));
-        _api.CreateStream(_name, _subject, settings);
+        _api.CreateStream(Name, Subject, settings);
         if (settings.Replicas > 1)
         {
-            _api.AwaitSubject(_subject);
+            _api.AwaitSubject(Subject);
         }
     }
 
+    public string Name { get; } = "load-" + UniqueName.Token();
+
+    public string Subject { get; } = UniqueName.Subject();
+
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
-        new JetStreamPublishPort(crew.Connect($"load-pub-{index}"), _subject, workload.CreatePayload());
+        new JetStreamPublishPort(crew.Connect($"load-pub-{index}"), Subject, workload.CreatePayload());
 
     public ISubscribePort OpenSubscriber(Crew crew, int index, LogStart start)
     {
@@ -34,17 +36,17 @@ public sealed class JetStreamStream : IDurableLog
         connection.Subscribe(inbox);
         connection.RoundTrip();
         var consumer = $"sub-{index}";
-        _api.CreateConsumer(_name, consumer, _settings.IsPull ? null : inbox, start == LogStart.First, _settings.MaxInFlight);
+        _api.CreateConsumer(Name, consumer, _settings.IsPull ? null : inbox, start == LogStart.First, _settings.MaxInFlight);
         return _settings.IsPull ? OpenPull(connection, consumer, inbox) : new JetStreamSubscribePort(connection, null, 0);
     }
 
-    public void Delete() => _api.DeleteStream(_name);
+    public void Delete() => _api.DeleteStream(Name);
 
     private JetStreamSubscribePort OpenPull(NatsConnection connection, string consumer, string inbox)
     {
         var half = Math.Max(1, _settings.PullBatch / 2);
         var body = $"{{\"batch\":{half},\"expires\":300000000000}}";
-        var request = PublishOperation.Encode($"$JS.API.CONSUMER.MSG.NEXT.{_name}.{consumer}", inbox, Encoding.UTF8.GetBytes(body));
+        var request = PublishOperation.Encode($"$JS.API.CONSUMER.MSG.NEXT.{Name}.{consumer}", inbox, Encoding.UTF8.GetBytes(body));
         connection.Send(request);
         connection.Send(request);
         return new JetStreamSubscribePort(connection, request, half);

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Load.Protocol;
 
@@ -8,7 +9,7 @@ namespace Bayou.Load.Nats;
 /// One TCP connection to a NATS server, on a blocking socket: with a thread per direction that is the cheapest way to
 /// move many small messages on Linux. One thread receives; any thread may send, each through its own <see cref="OutputBuffer"/>.
 /// </summary>
-public sealed class NatsConnection : IDisposable
+public sealed partial class NatsConnection : IDisposable
 {
     private readonly Socket _socket;
     private readonly FrameReader _frames;
@@ -100,6 +101,19 @@ public sealed class NatsConnection : IDisposable
         }
     }
 
+    /// <summary>
+    /// Waits until <see cref="Fill"/> would not block; false if the time runs out first. The waits of .NET count whole milliseconds, which is more than a
+    /// publish takes, so Linux is asked directly.
+    /// </summary>
+    public bool WaitForInput(TimeSpan time)
+    {
+        var (seconds, ticks) = Math.DivRem(Math.Max(0, time.Ticks), TimeSpan.TicksPerSecond);
+        var request = new PollRequest((int)_socket.Handle, Events: 1, Returned: 0);
+        return OperatingSystem.IsLinux()
+            ? Poll(ref request, count: 1, [(nint)seconds, (nint)(ticks * TimeSpan.NanosecondsPerTick)], signals: 0) > 0
+            : _socket.Poll(time > TimeSpan.Zero ? time : TimeSpan.Zero, SelectMode.SelectRead);
+    }
+
     /// <summary>Reads from the socket once, waiting for at least one byte.</summary>
     public void Fill()
     {
@@ -159,6 +173,9 @@ public sealed class NatsConnection : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
+    [LibraryImport("libc", EntryPoint = "ppoll")]
+    private static partial int Poll(ref PollRequest request, nuint count, ReadOnlySpan<nint> time, nint signals);
+
     private void LogIn(ServerUrl server, string name)
     {
         ExpectNext(FrameKind.Info);
@@ -182,4 +199,8 @@ public sealed class NatsConnection : IDisposable
             throw new LoadException($"Expected {expected} from the server, got {kind} {_frames.Text}.");
         }
     }
+
+    /// <summary>A <c>pollfd</c>, in which the event 1 stands for input.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct PollRequest(int Socket, short Events, short Returned);
 }

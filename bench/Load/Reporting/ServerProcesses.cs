@@ -17,6 +17,9 @@ public sealed class ServerProcesses(IReadOnlyList<int> processIds)
     /// <summary>Bytes so far that were sent to a disk, or are in the page cache on their way there; null where the system does not tell us.</summary>
     public long? WrittenBytes() => SumOfIo("write_bytes:");
 
+    /// <summary>Bytes so far that were read from a disk and not from the page cache; null where the system does not tell us.</summary>
+    public long? ReadBytes() => SumOfIo("read_bytes:");
+
     /// <summary>Resident memory of all processes, in bytes.</summary>
     public long ResidentBytes() => Sum(static process => process.WorkingSet64);
 

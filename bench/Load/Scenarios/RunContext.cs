@@ -10,14 +10,18 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Progress">Told how far the run is.</param>
 public sealed record RunContext(ServerUrl Server, ServerProcesses Processes, ProgressLine Progress)
 {
-    /// <summary>The server for the subscribers of core messages, beyond a route, a leaf connection or a line; null for the same.</summary>
-    public ServerUrl? Far { get; init; }
+    /// <summary>Further servers of the same system.</summary>
+    public IReadOnlyList<ServerUrl> Others { get; init; } = [];
 
-    /// <summary>Reads one address, or those of <see cref="Server"/> and <see cref="Far"/> with a comma between them.</summary>
-    public static RunContext Of(string servers, ServerProcesses processes, ProgressLine progress) =>
-        servers.Split(",nats://", 2) is [var near, var far]
-            ? new(ServerUrl.Parse(near), processes, progress) { Far = ServerUrl.Parse(far) }
-            : new(ServerUrl.Parse(servers), processes, progress);
+    /// <summary>The server for the subscribers of core messages, beyond a route, a leaf connection or a line; null for the same.</summary>
+    public ServerUrl? Far => Others is [var far, ..] ? far : null;
+
+    /// <summary>Reads one address, or those of <see cref="Server"/> and <see cref="Others"/> with commas between them.</summary>
+    public static RunContext Of(string servers, ServerProcesses processes, ProgressLine progress)
+    {
+        var urls = Array.ConvertAll(servers.Split(",nats://"), ServerUrl.Parse);
+        return new(urls[0], processes, progress) { Others = urls[1..] };
+    }
 
     public Crew CreateCrew(TimeSpan timeout) => new(Server, timeout);
 

@@ -16,6 +16,9 @@ public static class Recovery
     public static void AwaitPlacement(Servers servers) =>
         AskAll(servers, [("$JS.API.STREAM.CREATE.probe", """{"name":"probe","num_replicas":3}""")]);
 
+    /// <summary>Waits until the stream of a subject has stored a message.</summary>
+    public static void AwaitPublish(Servers servers, string subject) => AskAll(servers, [(subject, "probe")]);
+
     /// <summary>Seconds from the start of a server without data until it has its copy of a stream.</summary>
     public static double TimeCopy(string program, long bytes)
     {

@@ -23,7 +23,7 @@ public sealed partial class Servers : IDisposable
     private readonly string _program;
     private readonly bool _areRegions;
 
-    private Servers(string program, int count, string settings, bool areRegions)
+    private Servers(string program, int count, string settings, string jetStream, bool areRegions)
     {
         _areRegions = areRegions;
         (_program, _processes) = (program, new Process?[count]);
@@ -40,31 +40,36 @@ public sealed partial class Servers : IDisposable
                 listen: "127.0.0.1:{{ports.Client}}"
                 http: "127.0.0.1:{{ports.Monitoring}}"
                 log_file: "{{PathOf(server, "log")}}"
-                {{(areRegions ? "" : $"jetstream {{ store_dir: \"{PathOf(server, "data")}\" }}")}}
+                {{(areRegions ? "" : $"jetstream {{ store_dir: \"{PathOf(server, "data")}\"\n{jetStream} }}")}}
                 {{others}}
                 {{settings}}
                 """);
         }
     }
 
-    public ServerUrl Url => new("127.0.0.1", _ports[0].Client, User: null, Password: null);
+    public int Count => _ports.Length;
+
+    public IReadOnlyList<ServerUrl> Urls => [.. _ports.Select(static ports => new ServerUrl("127.0.0.1", ports.Client, User: null, Password: null))];
+
+    public ServerUrl Url => Urls[0];
 
     public ServerProcesses Processes => new([.. _processes.OfType<Process>().Select(static process => process.Id)]);
 
-    public RunContext Context => new(Url, Processes, new ProgressLine(true)) { Far = _areRegions ? Url with { Port = _ports[^1].Client } : null };
+    public RunContext Context => new(Url, Processes, new ProgressLine(true)) { Others = _areRegions ? [Urls[^1]] : [] };
 
     /// <summary>Starts the servers, and waits until all are healthy.</summary>
-    public static Servers Start(string program, int count = 1, string settings = "") => Start(new Servers(program, count, settings, areRegions: false));
+    public static Servers Start(string program, int count = 1, string settings = "", string jetStream = "") =>
+        Start(new Servers(program, count, settings, jetStream, areRegions: false));
 
     /// <summary>Starts a super-cluster of two single servers without JetStream, and waits until each has its line to the other.</summary>
-    public static Servers StartRegions(string program) => Start(new Servers(program, count: 2, settings: "", areRegions: true));
+    public static Servers StartRegions(string program) => Start(new Servers(program, count: 2, settings: "", jetStream: "", areRegions: true));
 
     private static Servers Start(Servers servers)
     {
         try
         {
             servers.BeginAll();
-            servers.Until("healthy", () => Enumerable.Range(0, servers._ports.Length).All(servers.IsHealthy));
+            servers.AwaitHealth();
             return servers;
         }
         catch
@@ -73,6 +78,10 @@ public sealed partial class Servers : IDisposable
             throw;
         }
     }
+
+    public void Begin(int server) =>
+        _processes[server] = Process.Start(
+            new ProcessStartInfo(_program, ["-c", PathOf(server, "conf")]) { WorkingDirectory = Directory.CreateDirectory(PathOf(server, "home")).FullName });
 
     public void BeginAll()
     {
@@ -91,19 +100,33 @@ public sealed partial class Servers : IDisposable
     }
 
     /// <summary>Stops all servers in order.</summary>
-    public void StopAll()
+    public void StopAll() => Stop([.. Enumerable.Range(0, Count)]);
+
+    /// <summary>Stops servers in order.</summary>
+    public void Stop(params int[] servers)
     {
-        var running = _processes.OfType<Process>().ToList();
+        var running = servers.Select(server => _processes[server]).OfType<Process>().ToList();
         running.ForEach(static process => _ = Signal(process.Id, Terminate));
         running.ForEach(static process => process.WaitForExit(Limit));
-        KillAll();
+        Array.ForEach(servers, Kill);
     }
+
+    public ServerProcesses ProcessOf(int server) => new(_processes[server] is { } process ? [process.Id] : []);
+
+    public MessageFiles FilesOf(int server) => new(PathOf(server, "data"));
+
+    public void AwaitHealth() => Until("healthy", () => Enumerable.Range(0, Count).All(IsHealthy));
+
+    public bool IsListening(int server) => Read(server, "varz") is not null;
 
     public bool IsHealthy(int server) => Read(server, "healthz") is not null
         && (!_areRegions || Read(server, "gatewayz")?["outbound_gateways"] is JsonObject { Count: > 0 });
 
     /// <summary>The messages in all replicas of a server.</summary>
     public long CountMessages(int server) => (long?)Read(server, "jsz")?["messages"] ?? 0;
+
+    /// <summary>The bytes of these messages.</summary>
+    public long CountBytes(int server) => (long?)Read(server, "jsz")?["bytes"] ?? 0;
 
     public void Until(string what, Func<bool> isSo)
     {
@@ -137,10 +160,6 @@ public sealed partial class Servers : IDisposable
     private static partial int Signal(int process, int signal);
 
     private string PathOf(int server, string kind) => Path.Combine(_folder, $"s{server}.{kind}");
-
-    private void Begin(int server) =>
-        _processes[server] = Process.Start(
-            new ProcessStartInfo(_program, ["-c", PathOf(server, "conf")]) { WorkingDirectory = Directory.CreateDirectory(PathOf(server, "home")).FullName });
 
     private void KillAll()
     {

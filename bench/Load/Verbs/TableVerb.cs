@@ -11,12 +11,13 @@ using static Bayou.Load.SideBySide.Target;
 
 namespace Bayou.Load.Verbs;
 
-/// <summary>Starts Bayou and nats-server itself, and prints the figures in which the two are close, or nats-server is ahead. Nothing is warmed up.</summary>
+/// <summary>Starts Bayou and nats-server itself, and prints the figures in which the two are close, or nats-server is ahead. No rate has a warm-up.</summary>
 public sealed partial class TableVerb
 {
     private const double Mebibyte = 1 << 20;
 
-    private static readonly string[] AllParts = ["one", "first", "three", "copy", "start", "regions", "subscriptions"];
+    private static readonly string[] AllParts = ["one", "first", "three", "copy", "start", "regions", "subscriptions", "neighbours"];
+    private static readonly string[] AllRows = [.. NeighbourRow.All.Select(static row => row.Name)];
 
     private readonly Option<string> _bayou = new("--bayou") { Description = "The program, as it is published", Required = true };
     private readonly Option<string> _peer = new("--peer")
@@ -29,17 +30,23 @@ public sealed partial class TableVerb
     private readonly Option<FileInfo?> _archive = new("--archive") { Description = "The archive of a release, for its size" };
     private readonly Option<int> _pairs = new("--repeat") { Description = "Pairs of runs", DefaultValueFactory = _ => 7 };
     private readonly Option<double> _scale =
-        new("--scale") { Description = "Share of the 1 GiB, the 2,000 streams and the 100,000 subscriptions", DefaultValueFactory = _ => 1 };
+        new("--scale") { Description = "Share of the 1 GiB, 2,000 streams, 100,000 subscriptions and data of neighbours", DefaultValueFactory = _ => 1 };
 
     private readonly Option<string[]> _parts =
         new("--parts") { Description = "Parts to run", AllowMultipleArgumentsPerToken = true, DefaultValueFactory = _ => AllParts };
 
+    private readonly Option<string[]> _rows =
+        new("--rows") { Description = "Rows of the part neighbours", AllowMultipleArgumentsPerToken = true, DefaultValueFactory = _ => AllRows };
+
+    private readonly Option<int> _seconds = new("--seconds") { Description = "Time of each of these rows", DefaultValueFactory = _ => 10 };
+
     public static Command Create()
     {
         var verb = new TableVerb();
-        var command = new Command("table", "Start Bayou and nats-server, and print waiting publishers, memory and starts side by side")
+        var command = new Command("table", "Start Bayou and nats-server, and print waiting publishers, memory, starts and neighbours side by side")
         {
             verb._bayou, verb._peer, verb._nats, verb._archive, verb._pairs, verb._scale, verb._parts.AcceptOnlyFromAmong(AllParts),
+            verb._rows.AcceptOnlyFromAmong(AllRows), verb._seconds,
         };
         command.SetAction(verb.Execute);
         return command;
@@ -174,6 +181,9 @@ public sealed partial class TableVerb
                     break;
                 case "regions":
                     MeasureRegions(board, programs);
+                    break;
+                case "neighbours":
+                    NeighbourTable.Measure(board, programs, parse.GetRequiredValue(_rows), TimeSpan.FromSeconds(Math.Max(1, parse.GetValue(_seconds))), scale);
                     break;
                 case "copy":
                     AddOnce($"{bytes >> 20:N0} MiB to an empty server, s", program => Recovery.TimeCopy(program, bytes));
