@@ -36,7 +36,8 @@ internal abstract class LeafPeer : PacedPeer, IPublisher
 }
 
 /// <summary>
-/// Subjects that reveal a loop. Each server announces one of its own for each account on its leaf connections, and finds a loop when that comes back.
+/// Subjects that reveal a loop. A server announces one of its own on each leaf connection, and finds a loop when that comes back. That of a closed
+/// connection shows none: a region that is cut off from the former hub may still have it.
 /// </summary>
 internal static class LoopMarks
 {

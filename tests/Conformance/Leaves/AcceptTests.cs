@@ -247,6 +247,24 @@ public sealed class AcceptTests(OneHub fixture) : IClassFixture<OneHub>
             && next.Text.Contains(_name, StringComparison.Ordinal) ? JsonElement.Parse(next.Payload) : await NextAsync(kind);
     }
 
+    /// <summary>A region that is cut off from the former hub still has the mark of the connection to that hub.</summary>
+    [Fact]
+    public async Task Only_the_mark_of_an_open_connection_shows_a_loop()
+    {
+        using var former = await RawClient.ConnectAsync(Hub.LeafPort);
+        var formerMark = MarkIn(await former.RoundTripAsync(Connect("a")));
+        await former.LeaveAsync();
+        using var leaf = await RawClient.ConnectAsync(Hub.LeafPort);
+        var mark = MarkIn(await leaf.RoundTripAsync(Connect("a")));
+
+        Assert.DoesNotContain("-ERR", await leaf.RoundTripAsync(formerMark), StringComparison.Ordinal);
+
+        await leaf.SendAsync(mark);
+        Assert.Contains("-ERR 'Loop detected", await leaf.ReadToEndAsync(), StringComparison.Ordinal);
+
+        static string MarkIn(string lines) => lines.Split("\r\n").Last(static line => line.StartsWith("LS+ $LDS.", StringComparison.Ordinal)) + "\r\n";
+    }
+
     private static string Connect(string user, string more = "") =>
         $$"""CONNECT {"version":"2.14.0","name":"{{UniqueName.Next("leaf")}}","headers":true,"user":"{{user}}","pass":"{{user}}"{{more}}}""" + "\r\n";
 

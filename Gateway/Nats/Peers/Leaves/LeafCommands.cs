@@ -53,10 +53,12 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
     {
         session.Reader.NoteChange();
-        if (subject.SequenceEqual(session.Mark))
+        if (subject.StartsWith(session.MarkStart))
         {
             var name = GoQuote.Quote(Leaf.Router.Account);
-            return session.Reject($"{LeafHandshake.LoopError} for leafnode account={name}. Delaying attempt to reconnect for 30s");
+            return session.IsOfOpenConnection(subject)
+                ? session.Reject($"{LeafHandshake.LoopError} for leafnode account={name}. Delaying attempt to reconnect for 30s")
+                : ProtocolError.None;
         }
 
         // A nats-server subscribes to the whole API only if it believes that both sides share one JetStream.

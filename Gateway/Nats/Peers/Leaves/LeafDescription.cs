@@ -41,8 +41,8 @@ internal sealed class LeafDescription(
     /// <inheritdoc cref="LeafPeer.ServiceGroup"/>
     public byte[]? ServiceGroup => mesh is null ? null : Encoding.ASCII.GetBytes($"_bayou_{Hash($"{mesh.ClusterName} {streaming?.ClusterId}")}");
 
-    /// <summary>This server's subject among the <see cref="LoopMarks"/> of an account.</summary>
-    public byte[] MarkOf(Account account) => Encoding.ASCII.GetBytes(LoopMarks.Prefix + Hash($"{identity.Id} {account.Name}"));
+    /// <summary>How this server's <see cref="LoopMarks"/> in an account begin. The number of the connection follows.</summary>
+    public byte[] MarkStartOf(Account account) => Encoding.ASCII.GetBytes(LoopMarks.Prefix + Hash($"{identity.Id} {account.Name}"));
 
     /// <summary>The first INFO for a server that has dialed this one, with a new number and nonce.</summary>
     public LeafInfo Greet(bool isWebSocket = false) => Describe() with

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
@@ -44,7 +45,7 @@ internal sealed partial class LeafSession : IDisposable
     /// <param name="login">The login of the server that has dialed, or null.</param>
     public LeafSession(ConnectionId id, LeafHandshake handshake, LeafTerms terms, LeafServices services, LeafRemote? remote, LeafLogin? login)
     {
-        (Services, _registry, Mark) = (services.Peers, services.Registry, services.Description.MarkOf(terms.Account));
+        (Services, _registry, MarkStart) = (services.Peers, services.Registry, services.Description.MarkStartOf(terms.Account));
         var (options, time) = (Services.Options, Services.Time);
         var (transport, outbound) = PacedPeer.Open(handshake.Transport, Services);
         Leaf = new LeafConnection(id, transport, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
@@ -71,8 +72,8 @@ internal sealed partial class LeafSession : IDisposable
 
     public ConnectionReader Reader { get; }
 
-    /// <summary>This server's subject among the <see cref="LoopMarks"/>.</summary>
-    public byte[] Mark { get; }
+    /// <inheritdoc cref="LeafDescription.MarkStartOf"/>
+    public byte[] MarkStart { get; }
 
     /// <summary>Gets each INFO of a server that this one has dialed, from the answer to the login on.</summary>
     public Action<LeafInfo>? OnInfo { get; init; }
@@ -118,7 +119,7 @@ internal sealed partial class LeafSession : IDisposable
         }
 
         // Last, so that its arrival shows that the interest has arrived.
-        Leaf.Send(LeafWriter.InterestLine(Mark, queueGroup: default, weight: 1));
+        Leaf.Send(LeafWriter.InterestLine([.. MarkStart, .. Encoding.ASCII.GetBytes(Leaf.Id.ToString())], queueGroup: default, weight: 1));
         LogCreated(Services.Logger, Leaf, Leaf.Account.Name, Leaf.IsHub ? "hub" : "leaf", Quote(Leaf.Terms.ServerName), Quote(Leaf.Terms.Domain));
         Watch();
         await using (stopping.Register(static state => ((LeafConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), Leaf))
@@ -152,6 +153,11 @@ internal sealed partial class LeafSession : IDisposable
             Leaf.MaxPayloadBytes = limit.Bytes;
         }
     }
+
+    /// <summary>Whether one of this server's marks is that of an open connection.</summary>
+    public bool IsOfOpenConnection(ReadOnlySpan<byte> mark) =>
+        ulong.TryParse(mark[MarkStart.Length..], CultureInfo.InvariantCulture, out var id)
+        && Array.Exists(_registry.Open, leaf => leaf.Id.Value == id && !leaf.IsClosed);
 
     /// <summary>Ends the connection with an error, which both sides log.</summary>
     public ProtocolError Reject(string error)
