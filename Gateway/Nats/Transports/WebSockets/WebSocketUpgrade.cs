@@ -37,12 +37,16 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         if (refusal is not null)
         {
             LogRefused($"{connection.RemoteEndPoint}", refusal.Reason);
-            await RefuseAsync(transport, refusal.Status);
+            await TryAnswerAsync(transport, RefusalOf(refusal.Status));
             return;
         }
 
         var isCompressed = UpgradeRules.IsCompressed(request!, options);
-        await transport.WriteAsync(Encoding.UTF8.GetBytes(UpgradeRules.Accept(request!, isCompressed, options.Headers, isMqtt)));
+        if (!await TryAnswerAsync(transport, Encoding.UTF8.GetBytes(UpgradeRules.Accept(request!, isCompressed, options.Headers, isMqtt))))
+        {
+            return;
+        }
+
         var cookies = new ConnectOptions
         {
             User = request!.Cookie(options.UserCookie),
@@ -98,6 +102,10 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         {
             return (null, new(StatusCodes.Status408RequestTimeout, "the request did not come in time"));
         }
+        catch (IOException)
+        {
+            return (null, new(StatusCodes.Status400BadRequest, "the connection has broken"));
+        }
     }
 
     private static bool TryReadHead(ReadOnlySequence<byte> buffer, out string head, out SequencePosition end)
@@ -109,18 +117,25 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         return isWhole;
     }
 
-    private static async Task RefuseAsync(KestrelTransport transport, int status)
+    private static byte[] RefusalOf(int status)
     {
         var text = ReasonPhrases.GetReasonPhrase(status);
+        return Encoding.Latin1.GetBytes(
+            $"HTTP/1.1 {status} {text}\r\nSec-WebSocket-Version: 13\r\nConnection: close\r\nContent-Type: text/plain\r\n"
+                + $"Content-Length: {text.Length + 1}\r\n\r\n{text}\n");
+    }
+
+    /// <summary>False if the client has gone without waiting for the answer.</summary>
+    private static async Task<bool> TryAnswerAsync(KestrelTransport transport, byte[] answer)
+    {
         try
         {
-            await transport.WriteAsync(Encoding.Latin1.GetBytes(
-                $"HTTP/1.1 {status} {text}\r\nSec-WebSocket-Version: 13\r\nConnection: close\r\nContent-Type: text/plain\r\n"
-                    + $"Content-Length: {text.Length + 1}\r\n\r\n{text}\n"));
+            await transport.WriteAsync(answer);
+            return true;
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or ObjectDisposedException)
         {
-            // The client has gone without waiting for the answer.
+            return false;
         }
     }
 
