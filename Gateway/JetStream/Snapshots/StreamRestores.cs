@@ -194,10 +194,10 @@ internal sealed partial class StreamRestores(
         try
         {
             quota = await RestoreQuota.FindAsync(streams, restore.Config);
-            answer = (restore.Refusal ?? await RestoreAsync(restore, quota)) is { } error
-                ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
-                : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
-                    (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
+            var error = restore.Refusal ?? await RestoreAsync(restore, quota);
+            answer = error is null && await streams.FindAsync(restore.Config.Name) is { } restored
+                ? ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(restored, new StreamQuestion(FollowsChange: true)))
+                : ApiAnswer.Refuse(ApiOperation.StreamCreate, error ?? ApiErrors.StreamRestore("the stream was deleted meanwhile"));
             restore.TellEnd(bytes);
         }
         catch (QuotaExceededException)
