@@ -1,6 +1,8 @@
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Postgres;
+using Bayou.Records.Network;
+using Bayou.Silo.Administration;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.StoreCommands;
 
@@ -38,7 +40,7 @@ internal sealed record CommandEnvironment
     public static CommandEnvironment OfProcess() => new()
     {
         Time = TimeProvider.System,
-        CreateHttpHandler = static () => new HttpClientHandler(),
+        CreateHttpHandler = static () => MonitoringPortConnection.CreateHandler(SystemNetwork.Instance),
         Files = new LocalBackupFiles(),
         CreateStore = ImportTargets.CreateAsync,
         Configuration = static () => ConfigurationEnvironment.OfProcess() with { Databases = PostgresDriver.Instance },

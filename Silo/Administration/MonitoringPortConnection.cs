@@ -2,12 +2,16 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Records.Network;
 
 namespace Bayou.Silo.Administration;
 
 /// <summary>Carries requests for operations over HTTP.</summary>
 internal sealed class MonitoringPortConnection : IAdminConnection
 {
+    /// <summary>A download has no time limit, and sends nothing. Without probes it would wait for ever for a server that has lost its power.</summary>
+    private static readonly SilenceLimits Limits = new(UnconfirmedSeconds: 60, KeepAliveSeconds: 15, Probes: 3);
+
     private readonly HttpClient _http;
 
     /// <param name="server">The server's address, with <c>user:password@</c> or <c>token@</c> before the host if it requires a login.</param>
@@ -28,6 +32,16 @@ internal sealed class MonitoringPortConnection : IAdminConnection
     public string Address => _http.BaseAddress!.ToString();
 
     public string? AdviceOnSilence => null;
+
+    /// <summary>Makes the handler that carries the requests over a network.</summary>
+    public static SocketsHttpHandler CreateHandler(INetwork network) => new()
+    {
+        ConnectCallback = async (call, cancellation) =>
+        {
+            EndPoint server = IPAddress.TryParse(call.DnsEndPoint.Host, out var address) ? new IPEndPoint(address, call.DnsEndPoint.Port) : call.DnsEndPoint;
+            return (await network.ConnectAsync(server, new CallOptions(Limits: Limits), cancellation)).OpenStream(ownsSocket: true);
+        },
+    };
 
     public async Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation)
     {

@@ -121,7 +121,7 @@ internal sealed class SimulatedStage : IStage, IDisposable
         _running.Add(process);
         try
         {
-            _commands.Run(process, new VirtualTime(_clock, process), ConnectAsync, arguments, here, done => Tell(() => result.TrySetResult(done)));
+            _commands.Run(process, new VirtualTime(_clock, process), network, arguments, here, done => Tell(() => result.TrySetResult(done)));
             await using var killing = kill.Register(() => result.TrySetResult(new CommandResult(CommandResult.Killed, "", "")));
             return await result.Task;
         }
@@ -130,9 +130,6 @@ internal sealed class SimulatedStage : IStage, IDisposable
             _running.Remove(process);
             process.End();
         }
-
-        async ValueTask<Stream> ConnectAsync(EndPoint server, CancellationToken cancellation) =>
-            (await network.ConnectAsync(server, default, cancellation)).OpenStream(ownsSocket: true);
     }
 
     public void SetCut(IMachine one, IMachine other, bool isCut) => Internet.SetCut(IpOf(one), IpOf(other), isCut);

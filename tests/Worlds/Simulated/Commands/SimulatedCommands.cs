@@ -3,6 +3,7 @@ using System.Net;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
 using Bayou.Hosting.Stores;
+using Bayou.Records.Network;
 using Bayou.Silo;
 using Bayou.Silo.Administration;
 using Bayou.Silo.StoreCommands;
@@ -32,13 +33,13 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
     /// <summary>Starts <c>bayou arguments</c>.</summary>
     /// <param name="process">A new process. To end it kills the command, and <paramref name="done"/> is then never called.</param>
     /// <param name="time">Time of that process.</param>
-    /// <param name="connect">Opens a connection of that process, whose stream can block a <see cref="BlockingLane"/>.</param>
+    /// <param name="network">The network of that process, whose streams can block a <see cref="BlockingLane"/>.</param>
     /// <param name="arguments">A running server is named by <c>--server http://…</c>.</param>
     /// <param name="here">The machine, for a restore into a new store; null for any other command.</param>
     /// <param name="done">Called in an event of the process.</param>
     /// <exception cref="NotSupportedException">The command would need real sockets, timers or files.</exception>
     public void Run(
-        VirtualProcess process, TimeProvider time, Func<EndPoint, CancellationToken, ValueTask<Stream>> connect, IReadOnlyList<string> arguments,
+        VirtualProcess process, TimeProvider time, INetwork network, IReadOnlyList<string> arguments,
         CommandMachine? here, Action<CommandResult> done)
     {
         var line = Complete(arguments, here);
@@ -46,10 +47,11 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
         var outside = new CommandEnvironment
         {
             Time = time,
-            CreateHttpHandler = () => new SocketsHttpHandler
+            CreateHttpHandler = () =>
             {
-                UseProxy = false,
-                ConnectCallback = (context, cancellation) => connect(WithoutLookup(context.DnsEndPoint), cancellation),
+                var handler = MonitoringPortConnection.CreateHandler(network);
+                handler.UseProxy = false;
+                return handler;
             },
             Files = new SimulatedFiles(_files, process, new FilePace(process, lane, new Random(random.Next()))),
             CreateStore = options => Task.FromResult<IImportTarget>(new SimulatedTarget(here!, options, lane, time, new Random(random.Next()))),
@@ -67,9 +69,6 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
         services.GetRequiredService<GrainTypeResolver>();
         return services;
     }
-
-    private static EndPoint WithoutLookup(DnsEndPoint server) =>
-        IPAddress.TryParse(server.Host, out var address) ? new IPEndPoint(address, server.Port) : server;
 
     /// <summary>Adds the configuration file, or the usual server: without one the command would look into the real variables and contexts.</summary>
     private static string[] Complete(IReadOnlyList<string> arguments, CommandMachine? here)
