@@ -100,7 +100,7 @@ internal sealed class JobAudit
         foreach (var job in FindOpen(crew, now))
         {
             var symptom = !IsStored(crew, job) ? IsExcused(crew, job, now) ? null : Join("lost", ExplainLoss(crew, job, now))
-                : StaysByItself(job) ? null
+                : StaysByItself(job) || (MayBeOnlyForOther(job) && IsExcused(crew, job, now)) ? null
                 : !waits.Explain(job) ? Join("stays in its stream for ever", ExplainStay(crew, job, mine, givenUp, now))
                 : null;
             if (symptom is not null)
@@ -108,6 +108,9 @@ internal sealed class JobAudit
                 yield return (symptom, job);
             }
         }
+
+        // A limit may have dropped the original before this consumer had a letter of it, while another one has got a copy.
+        bool MayBeOnlyForOther(Job job) => !_storedForAll.Contains(job) && _queue.Crews.Any(other => other != crew && other.Of(job).ResentAt is not null);
 
         bool StaysByItself(Job job)
         {

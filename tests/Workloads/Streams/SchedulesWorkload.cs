@@ -39,6 +39,9 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
             return message;
         });
         await JudgeAsync(_stream.Owner, _fired, backup: null);
+
+        // A backup may still follow.
+        _plans.FindAll(static plan => plan.Due is null).ForEach(plan => _fired.Excuse(plan.Message, "its schedule is ended"));
         await _stream.Owner.RequireAsync($"STREAM.PURGE.{Stream}", new JsonObject { ["filter"] = "plans.plan.*" });
     }
 
