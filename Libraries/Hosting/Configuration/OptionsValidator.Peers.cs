@@ -66,6 +66,13 @@ internal sealed partial class OptionsValidator
             Add("leafnodes.remotes", "with operator, each remote needs an account: the public key of one, which begins with A");
         }
 
+        if (gateway.Operator.IsUsed && leaves.Users.Count > 0)
+        {
+            report.AddWarning(
+                report.LocationOf("leafnodes"),
+                "the users of leafnodes.authorization let leaves in, in place of the operator: no leaf can log in with a JWT. Remove them");
+        }
+
         if (!gateway.JetStream.IsEnabled && leaves.Remotes.Any(static remote => remote.Forward is not null))
         {
             Add("leafnodes.remotes", "forward keeps its messages in a stream: enable jetstream");

@@ -27,6 +27,16 @@ public sealed class OperatorConfigTests : IDisposable
         Assert.Equal((_operator.Jwt, "accounts", true), (Assert.Single(options.Operators), options.Directory, options.AllowDelete));
     }
 
+    /// <summary>nats-server refuses such a file. Released versions of Bayou start with it.</summary>
+    [Theory]
+    [InlineData("authorization { users: [ { user: a, password: b } ] }", true)]
+    [InlineData("authorization { user: a, password: b }", true)]
+    [InlineData("authorization { timeout: 2 }", false)]
+    public void LoginsOfLeavesBesideAnOperator_AreAWarning(string logins, bool isWarned) => Assert.Equal(
+        isWarned,
+        LoadText($"{_operator.Configuration}\nleafnodes {{ port: 7422, {logins} }}").Warnings.Any(
+            static warning => warning.Contains("in place of the operator", StringComparison.Ordinal)));
+
     [Fact]
     public void Resolver_HasTheKeysOfNatsServer()
     {
