@@ -103,6 +103,12 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
         lines = [.. lines.Except(late.Except(actual).Where(line => sites.Length > 1 && line.Split(' ') is [_, "consumer", _, "gets", "again", ..]
             && !Unacknowledged.Any(start => line.StartsWith(start, StringComparison.Ordinal))))];
 
+        // A killed cluster may forget the last pull, and deliver its messages as new. Bayou has them as pending from the log, and must deliver them again.
+        var forgotten = late.Except(actual).Where(line => isKilled && sites.Length > 1 && line.Split(' ') is [_, "consumer", var name, "gets", var sequence, ..]
+            && $"{stream} consumer {name} gets again {sequence} " is var again
+            && Unacknowledged.Contains(again) && actual.Exists(shown => shown.StartsWith(again, StringComparison.Ordinal)));
+        lines = [.. lines.Except(forgotten)];
+
         // After a kill, a cluster from before 2.11 may not act on the last entry in the log of a consumer, which is about one message.
         var unlike = late.Except(actual).Concat(actual.Except(late)).Select(static line => line.Split(' '))
             .Where(words => isKilled && sites.Length > 1 && Site.NatsVersion.Minor < 11 && words is [_, "consumer", _, "gets", ..])
