@@ -27,15 +27,15 @@ public sealed class LateServerTests
                 """,
         });
         await Task.WhenAll(cluster["a"].StartAsync(), cluster["b"].StartAsync());
-        await UntilAsync(() => TryConnectDeviceAsync(mqttPort));
+        await Eventually.HoldsAsync(() => TryConnectDeviceAsync(mqttPort));
         await using var connection = await ServerCluster.ConnectAsync(cluster["a"]);
-        await UntilAsync(() => TryStoreAsync(connection, "trips.a"));
+        await Eventually.HoldsAsync(() => TryStoreAsync(connection, "trips.a"));
         string[] streams = ["$FORWARD", "$MQTT_log", "$MQTT_rmsgs", "$MQTT_sessions"];
-        await Task.WhenAll(streams.Select(stream => UntilAsync(async () => await CountReplicasAsync(connection, stream) == 2)));
+        await Task.WhenAll(streams.Select(stream => Eventually.HoldsAsync(async () => await CountReplicasAsync(connection, stream) == 2)));
 
         await cluster["c"].StartAsync();
         await cluster["c"].Process.WaitForPageAsync("/jsz", page => page.GetProperty("streams").GetInt32() >= streams.Length);
-        await Task.WhenAll(streams.Select(stream => UntilAsync(async () => await CountReplicasAsync(connection, stream) == 3)));
+        await Task.WhenAll(streams.Select(stream => Eventually.HoldsAsync(async () => await CountReplicasAsync(connection, stream) == 3)));
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class LateServerTests
         await StreamApi.CreateAsync(connection, "ALL", replicas: 3);
         using var created = await StreamApi.AskAsync(
             connection, "STREAM.CREATE.ON_B", new { name = "ON_B", max_msgs = 1, placement = new { tags = (string[])["b"] } });
-        await UntilAsync(() => TryStoreAsync(connection, "ON_B"));
+        await Eventually.HoldsAsync(() => TryStoreAsync(connection, "ON_B"));
 
         await b.KillAsync();
         Directory.Move(b.DataDirectory, directory.File("unmounted"));
@@ -109,15 +109,6 @@ public sealed class LateServerTests
     {
         using var info = await StreamApi.AskAsync(connection, "STREAM.INFO." + stream, request: null);
         return info.RootElement.TryGetProperty("config", out var config) ? config.GetProperty("num_replicas").GetInt32() : 0;
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> isSo)
-    {
-        using var limit = new CancellationTokenSource(Timeouts.Long);
-        while (!await isSo())
-        {
-            await Task.Delay(100, limit.Token);
-        }
     }
 
     /// <summary>A publish in doubt gets no answer, so its message may be stored though this is false.</summary>
