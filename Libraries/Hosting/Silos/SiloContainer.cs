@@ -13,6 +13,8 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Serialization;
+using Orleans.Serialization.Invocation;
 
 namespace Bayou.Hosting.Silos;
 
@@ -52,13 +54,12 @@ internal static class SiloContainer
         if (ServerFeature.FindGrainHosting(features) is { } hosting)
         {
             hosting.UseSilo(builder, ConfigureSilo);
-        }
-        else
-        {
-            builder.UseOrleans(ConfigureSilo);
+            return builder.Build();
         }
 
-        return builder.Build();
+        var host = builder.UseOrleans(ConfigureSilo).Build();
+        RequireCopiers(host.Services);
+        return host;
 
         void ConfigureSilo(ISiloBuilder silo)
         {
@@ -83,6 +84,16 @@ internal static class SiloContainer
 
     /// <summary>Orleans without a cluster, which is never started: for a command that has to write grain state as a server reads it.</summary>
     public static ServiceProvider BuildSerializers() => new ServiceCollection().AddOrleans(static silo => silo.UseLocalhostClustering()).BuildServiceProvider();
+
+    /// <summary>
+    /// Copies an answer as Orleans does after each call. If its serializers cannot be built, that throws here with the cause. The silo would fail in its first
+    /// write to the table of members, and repeat that for minutes without a line in the log.
+    /// </summary>
+    private static void RequireCopiers(IServiceProvider silo)
+    {
+        using var answer = Response.FromResult(true);
+        using var copy = silo.GetRequiredService<DeepCopier>().Copy(answer);
+    }
 
     private static void Configure(ISiloBuilder silo, ServerOptions options, SiloPorts ports)
     {
