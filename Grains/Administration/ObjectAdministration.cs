@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
@@ -16,11 +17,8 @@ namespace Bayou.Grains.Administration;
 /// Object stores as JetStream clients write them. In the stream <c>OBJ_files</c>, an object's description is under <c>$O.files.M.</c> plus its name in Base64,
 /// and its content is in messages under <c>$O.files.C.</c> plus the id from the description.
 /// </summary>
-public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time, PayloadCipher? cipher = null) : IObjectAdministration
+public sealed partial class ObjectAdministration(IGrainFactory grains, TimeProvider time, PayloadCipher? cipher = null) : IObjectAdministration
 {
-    private static readonly JsonSerializerOptions Json =
-        new(JsonSerializerDefaults.Web) { RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true };
-
     private readonly BucketStreams _streams = new(grains, time, "OBJ_", static _ => true);
     private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
@@ -71,7 +69,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
         try
         {
             return _encryption.TryOpenPayload(message.Payload, message.IsEncrypted, out var payload)
-                ? JsonSerializer.Deserialize<Description>(payload, Json)
+                ? JsonSerializer.Deserialize(payload, DescriptionJson.Default.Description)
                 : null;
         }
         catch (JsonException)
@@ -112,4 +110,12 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
     private sealed record DescriptionOptions(ObjectLink? Link = null);
 
     private sealed record ObjectLink(string Bucket, string? Name = null);
+
+    [JsonSourceGenerationOptions(
+        JsonSerializerDefaults.Web,
+        GenerationMode = JsonSourceGenerationMode.Metadata,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true)]
+    [JsonSerializable(typeof(Description))]
+    private sealed partial class DescriptionJson : JsonSerializerContext;
 }

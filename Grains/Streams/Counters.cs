@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
@@ -16,12 +17,10 @@ namespace Bayou.Grains.Streams;
 /// the subject's newest message, so a new leader has nothing to read first. That message may come from a backup or a source, and hold anything. On the
 /// channel's worker.
 /// </summary>
-internal sealed class Counters(StreamTail stream)
+internal sealed partial class Counters(StreamTail stream)
 {
     /// <summary>Totals that are remembered from one batch to the next. Others are read from their messages.</summary>
     private const int MaxRemembered = 4096;
-
-    private static readonly JsonSerializerOptions Json = new() { AllowDuplicateProperties = false };
 
     /// <summary>Totals from here on, with a sign, are too long to be read again.</summary>
     private static readonly BigInteger TooLarge = BigInteger.Pow(10, PublishHeaders.MaxIntegerDigits);
@@ -108,15 +107,15 @@ internal sealed class Counters(StreamTail stream)
     private static BigInteger? IncrementOf(ReadOnlySpan<byte> headers) => PublishHeaders.ReadInteger(HeaderBlock.FindText(headers, "Nats-Incr"u8));
 
     private static BigInteger? ValueOf(ReadOnlySpan<byte> stored, bool isEncrypted, RecordEncryption encryption) =>
-        encryption.TryOpenPayload(stored, isEncrypted, out var payload) ? PublishHeaders.ReadInteger(Read<Payload>(payload)?.Value) : null;
+        encryption.TryOpenPayload(stored, isEncrypted, out var payload) ? PublishHeaders.ReadInteger(Read(payload, CounterJson.Default.Payload)?.Value) : null;
 
     /// <summary>Parses all of a text at once, so that nothing in it can fail later; null if it is not what it should be.</summary>
-    private static T? Read<T>(ReadOnlySpan<byte> json)
+    private static T? Read<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type)
         where T : class
     {
         try
         {
-            return JsonSerializer.Deserialize<T>(json, Json);
+            return JsonSerializer.Deserialize(json, type);
         }
         catch (JsonException)
         {
@@ -129,7 +128,7 @@ internal sealed class Counters(StreamTail stream)
     {
         increment = 0;
         if (ValueOf(message.Payload, message.IsEncrypted, Encryption) is not { } total
-            || Read<Dictionary<string, Dictionary<string, string?>?>>(Encoding.UTF8.GetBytes(sources ?? "{}")) is not { } streams)
+            || Read(Encoding.UTF8.GetBytes(sources ?? "{}"), CounterJson.Default.Sources) is not { } streams)
         {
             return false;
         }
@@ -138,7 +137,7 @@ internal sealed class Counters(StreamTail stream)
         var subjects = streams[name] = streams.GetValueOrDefault(name) ?? new(StringComparer.Ordinal);
         increment = total - (PublishHeaders.ReadInteger(subjects.GetValueOrDefault(subject)) ?? 0);
         subjects[subject] = total.ToString(CultureInfo.InvariantCulture);
-        sources = JsonSerializer.Serialize(streams, Json);
+        sources = JsonSerializer.Serialize(streams, CounterJson.Default.Sources);
         return true;
     }
 
@@ -172,4 +171,9 @@ internal sealed class Counters(StreamTail stream)
     private sealed record Total(ulong Sequence, BigInteger Value, string? Sources);
 
     private sealed record Payload([property: JsonPropertyName("val")] string? Value);
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, AllowDuplicateProperties = false)]
+    [JsonSerializable(typeof(Payload))]
+    [JsonSerializable(typeof(Dictionary<string, Dictionary<string, string>>), TypeInfoPropertyName = "Sources")]
+    private sealed partial class CounterJson : JsonSerializerContext;
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
@@ -16,7 +17,7 @@ namespace Bayou.Dashboard;
 /// The server's own page, and Orleans' dashboard: grains, their calls, silos. Off unless it is given a port, since it watches every grain call while a user has
 /// the dashboard open.
 /// </summary>
-internal static class DashboardPages
+internal static partial class DashboardPages
 {
     public const string Path = "/dashboard";
 
@@ -55,7 +56,8 @@ internal static class DashboardPages
         if (options.Gateway.Dashboard is not null)
         {
             app.Use(new DashboardAccess(app.Services.GetRequiredService<CurrentSettings>()).InvokeAsync);
-            app.MapGet(BayouPage.Rates, static (RateHistory history) => history.Rates);
+            app.MapGet(BayouPage.Rates, static context =>
+                context.Response.WriteAsJsonAsync(context.RequestServices.GetRequiredService<RateHistory>().Rates, RateJson.Default.DoubleArray));
             app.Map(Path + "/{**page}", AnswerFromSiloAsync);
         }
     }
@@ -78,4 +80,8 @@ internal static class DashboardPages
     }
 
     private sealed record OrleansPages(RequestDelegate Answer);
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+    [JsonSerializable(typeof(double[]))]
+    private sealed partial class RateJson : JsonSerializerContext;
 }

@@ -1,5 +1,5 @@
 using System.Net;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Records.Network;
@@ -43,8 +43,13 @@ internal static class PortsFile
             ("websocket", options.WebSocket.Tls is null ? "ws" : "wss", endpoints.WebSocket),
             ("mqtt", options.Mqtt.Tls is null ? "mqtt" : "mqtts", endpoints.Mqtt),
         ];
-        return JsonSerializer.Serialize(listeners.Where(static one => one.Endpoint is not null)
-            .ToDictionary(static one => one.Name, one => AddressesOf(one.Endpoint!, network).Select(address => $"{one.Scheme}://{address}").ToArray()));
+        var file = new JsonObject();
+        foreach (var (name, scheme, endpoint) in listeners.Where(static one => one.Endpoint is not null))
+        {
+            file[name] = new JsonArray([.. AddressesOf(endpoint!, network).Select(address => JsonValue.Create($"{scheme}://{address}"))]);
+        }
+
+        return file.ToJsonString();
     }
 
     private static IEnumerable<IPEndPoint> AddressesOf(IPEndPoint endpoint, INetwork network) =>

@@ -85,8 +85,9 @@ internal static class TelemetryServices
 
             // A gateway has no consumers, and so an empty page.
             var census = app.Services.GetService<ChannelCensus>();
-            app.MapGet(BacklogPage.Path, async () =>
-                Results.Text(BacklogPage.Write(census is null ? [] : await census.ReadBacklogsAsync()), PrometheusText.ContentType));
+            app.MapGet(BacklogPage.Path, async context =>
+                await Results.Text(BacklogPage.Write(census is null ? [] : await census.ReadBacklogsAsync()), PrometheusText.ContentType)
+                    .ExecuteAsync(context));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Silo.Commands;
 
@@ -74,7 +75,7 @@ internal sealed class ClusterCommand(AdminConsole console)
         return console.Act(
             new Command("transfer", "Move the leadership of a group to another node") { group, to },
             Operations.TransferLeader,
-            parse => new() { Group = JsonSerializer.SerializeToElement(parse.GetValue(group)), To = parse.GetValue(to) });
+            parse => new() { Group = JsonElement.Parse(JsonValue.Create(parse.GetRequiredValue(group)).ToJsonString()), To = parse.GetValue(to) });
     }
 
     private Command Remove()

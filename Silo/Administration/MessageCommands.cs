@@ -80,8 +80,8 @@ internal sealed class MessageCommands(AdminConsole console, Argument<string> own
             if (!answer.Content.TryGetProperty("next", out var next))
             {
                 var page = JsonObject.Create(answer.Content)!;
-                (page["count"], page["messages"]) = (found.Count, JsonSerializer.SerializeToNode(found));
-                return answer with { Text = page + "\n", Content = JsonSerializer.SerializeToElement(page) };
+                (page["count"], page["messages"]) = (found.Count, new JsonArray([.. found.Select(static message => JsonObject.Create(message))]));
+                return answer with { Text = page + "\n", Content = JsonElement.Parse(page.ToJsonString()) };
             }
 
             query = isForward ? query with { From = next.GetUInt64() } : query with { Before = next.GetUInt64() };

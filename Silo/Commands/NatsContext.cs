@@ -1,14 +1,13 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Bayou.Import.RunningServer;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
 
 /// <summary>A server and its login, as <c>nats context add</c> has saved them.</summary>
-internal sealed record NatsContext
+internal sealed partial record NatsContext
 {
-    private static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
-
     public string? Url { get; init; }
 
     public string? User { get; init; }
@@ -53,7 +52,7 @@ internal sealed record NatsContext
         var path = Path.Combine(folder, "context", wanted + ".json");
         try
         {
-            return JsonSerializer.Deserialize<NatsContext>(File.ReadAllText(path), Json) ?? new NatsContext();
+            return JsonSerializer.Deserialize(File.ReadAllText(path), ContextJson.Default.NatsContext) ?? new NatsContext();
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -83,4 +82,8 @@ internal sealed record NatsContext
         Token = Given(Token) ?? (Given(Password) is null ? Given(User) : null),
         CredsFile = Find(Creds),
     }.WithKeyOf(Find(Nkey));
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+    [JsonSerializable(typeof(NatsContext))]
+    private sealed partial class ContextJson : JsonSerializerContext;
 }

@@ -1,14 +1,13 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Bayou.Import.RunningServer;
 
 /// <summary>The monitoring pages of a running server of NATS Streaming.</summary>
-public sealed class SourceMonitor : IDisposable
+public sealed partial class SourceMonitor : IDisposable
 {
     private const int PageSize = 1024;
-
-    private static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
     private readonly HttpClient _http;
 
@@ -48,7 +47,7 @@ public sealed class SourceMonitor : IDisposable
     {
         try
         {
-            return await _http.GetFromJsonAsync<Page>(path, Json, cancellation) ?? new Page();
+            return await _http.GetFromJsonAsync(path, PageJson.Default.Page, cancellation) ?? new Page();
         }
         catch (Exception exception) when (exception is HttpRequestException or JsonException or OperationCanceledException)
         {
@@ -65,17 +64,22 @@ public sealed class SourceMonitor : IDisposable
 
         public int Total { get; init; }
 
-        public IReadOnlyList<string> Names { get; init; } = [];
+        public IReadOnlyList<string> Names { get; set; } = [];
 
-        public IReadOnlyList<MonitoredChannel> Channels { get; init; } = [];
+        public IReadOnlyList<MonitoredChannel> Channels { get; set; } = [];
 
-        public IReadOnlyList<Client> Clients { get; init; } = [];
+        public IReadOnlyList<Client> Clients { get; set; } = [];
     }
 
     private sealed record Client
     {
-        public string Id { get; init; } = "";
+        public string Id { get; set; } = "";
     }
+
+    /// <summary>A property with a default has <c>set</c>: with <c>init</c>, generated code would overwrite the default if the page lacks the field.</summary>
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+    [JsonSerializable(typeof(Page))]
+    private sealed partial class PageJson : JsonSerializerContext;
 }
 
 /// <summary>A channel as the monitoring of its server shows it.</summary>
@@ -88,7 +92,7 @@ public sealed record MonitoredChannel
     /// <summary>Number of messages that the channel holds now.</summary>
     public long Msgs { get; init; }
 
-    public IReadOnlyList<MonitoredSubscription> Subscriptions { get; init; } = [];
+    public IReadOnlyList<MonitoredSubscription> Subscriptions { get; set; } = [];
 }
 
 /// <summary>A subscription as the monitoring of its server shows it.</summary>
@@ -96,13 +100,13 @@ public sealed record MonitoredSubscription
 {
     public required string ClientId { get; init; }
 
-    public string Inbox { get; init; } = "";
+    public string Inbox { get; set; } = "";
 
     /// <summary>The durable name of a subscription outside a queue group.</summary>
-    public string DurableName { get; init; } = "";
+    public string DurableName { get; set; } = "";
 
     /// <summary>Name of the queue group; <c>durable:group</c> for a durable group.</summary>
-    public string QueueName { get; init; } = "";
+    public string QueueName { get; set; } = "";
 
     public bool IsDurable { get; init; }
 

@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Import.Blocks;
@@ -68,7 +68,7 @@ internal sealed class StreamBackupWriter : IDisposable
     public void Add(ConsumerInfo consumer)
     {
         var folder = $"obs/{consumer.Name}/";
-        var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
+        var head = $"""{HeadOf(consumer.Created)}"Name":{JsonValue.Create(consumer.Name).ToJsonString()},""";
         AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config with { IsShown = false }));
         Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
         if (consumer.Progress is { } progress)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Topics;
@@ -19,7 +20,7 @@ namespace Bayou.Gateway.Mqtt.Stores;
 internal readonly record struct HeldSince(ulong End, DateTimeOffset Time);
 
 /// <summary>The retained message of each topic, under the subjects that nats-server has for them. An empty one stands for none. Any thread.</summary>
-internal sealed class RetainedMessages(MqttStream stream)
+internal sealed partial class RetainedMessages(MqttStream stream)
 {
     private const string Prefix = "$MQTT.rmsgs.";
     private const int PageLength = 256;
@@ -169,7 +170,7 @@ internal sealed class RetainedMessages(MqttStream stream)
     {
         try
         {
-            return JsonSerializer.Deserialize<JsonMessage>(payload, JsonSerializerOptions.Web);
+            return JsonSerializer.Deserialize(payload, MessageJson.Default.JsonMessage);
         }
         catch (JsonException)
         {
@@ -179,4 +180,8 @@ internal sealed class RetainedMessages(MqttStream stream)
     }
 
     private sealed record JsonMessage(byte[]? Msg, int Flags);
+
+    [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata)]
+    [JsonSerializable(typeof(JsonMessage))]
+    private sealed partial class MessageJson : JsonSerializerContext;
 }

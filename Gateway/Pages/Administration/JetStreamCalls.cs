@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
@@ -40,7 +40,7 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
 
     private async Task<JsonObject> SendAsync(string account, string subject, JsonObject? body, string about)
     {
-        var answer = JsonNode.Parse(await Require().RequestAsync(account, subject, body is null ? [] : JsonSerializer.SerializeToUtf8Bytes(body)))!.AsObject();
+        var answer = JsonNode.Parse(await Require().RequestAsync(account, subject, Encoding.UTF8.GetBytes(body?.ToJsonString() ?? "")))!.AsObject();
         return answer["error"] is not { } error ? answer : throw new AdminRefusedException(
             (int?)error["code"] switch
             {

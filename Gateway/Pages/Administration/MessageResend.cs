@@ -10,7 +10,7 @@ using Bayou.Grains.Shared.Headers;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Publishes stored messages again: dead letters to where they came from, others to where they are.</summary>
-internal sealed class MessageResend(IMessageAdministration messages, IChannelAdministration channels, JetStreamCalls jetStream)
+internal sealed partial class MessageResend(IMessageAdministration messages, IChannelAdministration channels, JetStreamCalls jetStream)
 {
     public const int MaxCount = 100;
 
@@ -148,7 +148,8 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
     {
         try
         {
-            return JsonSerializer.Deserialize<Advisory>(payload.Span) is { Stream: { } stream } advisory && Advisories.Contains(advisory.Type)
+            return JsonSerializer.Deserialize(payload.Span, AdvisoryJson.Default.Advisory) is { Stream: { } stream } advisory
+                && Advisories.Contains(advisory.Type)
                 ? (stream, advisory.Sequence)
                 : null;
         }
@@ -178,6 +179,10 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         [property: JsonPropertyName("type")] string? Type,
         [property: JsonPropertyName("stream")] string? Stream,
         [property: JsonPropertyName("stream_seq")] ulong Sequence);
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+    [JsonSerializable(typeof(Advisory))]
+    private sealed partial class AdvisoryJson : JsonSerializerContext;
 }
 
 /// <summary>The body of <c>/bayou/messages/resend</c>, which names a stream or a channel.</summary>

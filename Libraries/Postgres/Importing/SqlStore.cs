@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Bayou.Import;
 using Bayou.Import.Encryption;
 using Bayou.Import.Files;
@@ -10,7 +11,7 @@ using Npgsql;
 namespace Bayou.Postgres.Importing;
 
 /// <summary>Reads a SQL store. Its rows hold the same protobuf messages as the records of a file store.</summary>
-internal sealed class SqlStore
+internal sealed partial class SqlStore
 {
     private const int KnownVersion = 1;
 
@@ -156,7 +157,7 @@ internal sealed class SqlStore
     {
         try
         {
-            return json.Length == 0 ? [] : JsonSerializer.Deserialize<ulong[]>(json) ?? [];
+            return json.Length == 0 ? [] : JsonSerializer.Deserialize(json, SequenceJson.Default.UInt64Array) ?? [];
         }
         catch (JsonException exception)
         {
@@ -167,4 +168,8 @@ internal sealed class SqlStore
 
     private T? Parse<T>(MessageParser<T> parser, string table, long row, byte[] bytes)
         where T : class, IMessage<T> => StoreFolder.Parse(parser, table, new StoredRecord(row, 0, bytes), _report);
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+    [JsonSerializable(typeof(ulong[]))]
+    private sealed partial class SequenceJson : JsonSerializerContext;
 }
