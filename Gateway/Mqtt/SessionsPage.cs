@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Sessions;
@@ -14,7 +15,7 @@ namespace Bayou.Gateway.Mqtt;
 /// <c>/mqttz</c>: the stored sessions of an account, also of clients that are away or at other servers, in the order of their keys. Like all pages
 /// that need no login, it shows names and figures, and no message.
 /// </summary>
-internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
+internal sealed partial class SessionsPage(MqttAccounts accounts, AccountTable table)
 {
     private const int DefaultLimit = 100;
     private const int MaxLimit = 1024;
@@ -24,7 +25,7 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         IResult answer;
         try
         {
-            answer = MonitoringAnswer.Json(context, await BuildAsync(context.Request.Query));
+            answer = MonitoringAnswer.Json(context, await BuildAsync(context.Request.Query), PageJson.Default.Report);
         }
         catch (MonitoringQueryException exception)
         {
@@ -86,4 +87,11 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
         string ClientId, string? ServerId, string? Left, string? Expires, Filter[] Subscriptions, int Unacknowledged, ulong Waiting);
 
     private sealed record Filter(string Topic, byte Qos);
+
+    [JsonSourceGenerationOptions(
+        GenerationMode = JsonSourceGenerationMode.Serialization,
+        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonSerializable(typeof(Report))]
+    private sealed partial class PageJson : JsonSerializerContext;
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>The cluster as one silo sees it, including the answers of the other silos.</summary>
@@ -90,6 +92,7 @@ public sealed record ReplicaSummary
 }
 
 /// <summary>States of a replica.</summary>
+[JsonConverter(typeof(EnumWord<ReplicaState>))]
 public enum ReplicaState
 {
     /// <summary>The replica takes part.</summary>
@@ -166,6 +169,7 @@ public sealed record SiloSummary
 }
 
 /// <summary>States of a silo, as seen from another silo.</summary>
+[JsonConverter(typeof(EnumWord<SiloState>))]
 public enum SiloState
 {
     /// <summary>The answering silo has not heard from this silo since it started.</summary>

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>The keys of a cluster's messages.</summary>
@@ -8,6 +10,7 @@ public sealed record KeyUsage(KeyState State, IReadOnlyList<StreamKeyUsage> Stre
 /// <summary>The messages of a stream or channel: under the answering server's key, under other keys, and in plain.</summary>
 public sealed record StreamKeyUsage(string Name, long Current, long Former, long Plain);
 
+[JsonConverter(typeof(EnumWord<KeyState>))]
 public enum KeyState
 {
     /// <summary>The server has no key.</summary>

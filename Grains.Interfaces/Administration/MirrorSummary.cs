@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>The channels that are being mirrored, were mirrored, or are waiting to be.</summary>
@@ -58,6 +60,7 @@ public sealed record MirroredStream
 }
 
 /// <summary>Whether a channel mirrors one on another server. The numbers are stored in channel logs.</summary>
+[JsonConverter(typeof(EnumWord<MirrorStage>))]
 public enum MirrorStage
 {
     /// <summary>The channel is not a mirror, or mirroring has not begun yet.</summary>

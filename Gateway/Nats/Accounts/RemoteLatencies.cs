@@ -83,6 +83,7 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
             Total = elapsed,
         };
         new InternalPublishers(accounts.System.Router).Send(
-            Encoding.ASCII.GetBytes(Subject + subject.Split('.')[^2]), replyTo: [], ReportJson.Write(new RemoteLatency(exporter.Name, subject, latency)));
+            Encoding.ASCII.GetBytes(Subject + subject.Split('.')[^2]), replyTo: [],
+            ReportJson.Write(new RemoteLatency(exporter.Name, subject, latency), RequestInfoJson.Default.RemoteLatency));
     }
 }

@@ -164,6 +164,7 @@ internal sealed class ServiceMeasurement
             Header = _headers,
             Start = GoFormat.Time(_begun.Utc - TimeSpan.FromMicroseconds((_requestor?.Rtt ?? 0) / 1000)),
         };
-        new InternalPublishers(_exporter.Router).SendWithHeaders(_options.Subject, headers: [], ReportJson.Write(latency));
+        new InternalPublishers(_exporter.Router).SendWithHeaders(
+            _options.Subject, headers: [], ReportJson.Write(latency, RequestInfoJson.Default.ServiceLatency));
     }
 }

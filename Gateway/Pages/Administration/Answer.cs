@@ -1,5 +1,5 @@
 using System.Text;
-using System.Text.Json;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -10,7 +10,9 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <param name="Download">Null for JSON.</param>
 internal sealed record Answer(int Status, byte[] Json, Download? Download = null)
 {
-    public static Answer Of(int status, object content) => new(status, Encoding.UTF8.GetBytes(JsonSerializer.Serialize(content, RequestText.Json) + "\n"));
+    /// <exception cref="NotSupportedException">The content's type is not listed at <see cref="AnswerJson"/>.</exception>
+    public static Answer Of(int status, object content) =>
+        new(status, Encoding.UTF8.GetBytes(ReportJson.Indent(content, AnswerJson.Default.Options.GetTypeInfo(content.GetType())) + "\n"));
 
     public static Answer Failure(int status, string reason, IReadOnlyList<string>? allowed = null) => Of(status, ActionReport.Failed(reason, allowed ?? []));
 }

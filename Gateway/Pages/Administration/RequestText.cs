@@ -5,7 +5,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Microsoft.AspNetCore.Http;
@@ -22,22 +21,10 @@ public static class RequestText
 {
     internal const int MaxBytes = 64 * 1024;
 
-    /// <summary>The format of answers, and of the bodies that are read.</summary>
-    internal static readonly JsonSerializerOptions Json = new()
+    private static readonly JsonSerializerOptions Bodies = new(BodyJson.Default.Options)
     {
-        WriteIndented = true,
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { AcceptMissingProperties } },
-    };
-
-    private static readonly JsonSerializerOptions Compact = new(Json)
-    {
-        WriteIndented = false,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { LeaveOutFalse } },
+        TypeInfoResolver = BodyJson.Default.WithAddedModifier(AcceptMissingProperties).WithAddedModifier(LeaveOutFalse),
     };
 
     /// <summary>The word for a value of an enum in a query.</summary>
@@ -61,7 +48,7 @@ public static class RequestText
     {
         if (request is ActionBody)
         {
-            return JsonSerializer.Serialize(request, Compact);
+            return JsonSerializer.Serialize(request, Bodies.GetTypeInfo(request.GetType()));
         }
 
         return "?" + string.Join(
@@ -110,7 +97,7 @@ public static class RequestText
             using var nowhere = new Utf8JsonWriter(Stream.Null);
             document.WriteTo(nowhere);
 
-            var request = document.Deserialize(type, Json) ?? throw new JsonException("The body is null.");
+            var request = document.Deserialize(Bodies.GetTypeInfo(type)) ?? throw new JsonException("The body is null.");
             RequireProperties(type, document.RootElement);
             return request;
         }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -143,6 +144,7 @@ internal sealed record ConsumerOverview
 }
 
 /// <summary>The states of a consumer or subscription, the worst last.</summary>
+[JsonConverter(typeof(EnumWord<ConsumerHealth>))]
 internal enum ConsumerHealth
 {
     /// <summary>Every message is finished.</summary>

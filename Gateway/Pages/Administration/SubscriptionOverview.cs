@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -68,6 +70,7 @@ internal sealed record SubscriptionOverview
 }
 
 /// <summary>The state of a subscription.</summary>
+[JsonConverter(typeof(EnumWord<SubscriptionHealth>))]
 public enum SubscriptionHealth
 {
     /// <summary>At least one receiver can take more messages.</summary>

@@ -28,7 +28,7 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
         }
         else
         {
-            await StreamingAnswer.PageAsync(context, ChannelReport.Of(stats));
+            await StreamingAnswer.PageAsync(context, ChannelReport.Of(stats), StreamingJson.Default.ChannelReport);
         }
     }
 
@@ -39,7 +39,7 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
         {
             Channels = page.Items.Count == 0 ? null : [.. page.Items.Select(ChannelReport.Of)],
             Unanswered = PageHead.OrNull(page.Unanswered),
-        });
+        }, StreamingJson.Default.ChannelszReport);
     }
 
     private async Task AnswerNamesAsync(HttpContext context, PageQuery query)
@@ -48,7 +48,7 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
         await StreamingAnswer.PageAsync(context, Head(query, page.Items.Count, page.Total) with
         {
             Names = page.Items.Count == 0 ? null : page.Items,
-        });
+        }, StreamingJson.Default.ChannelszReport);
     }
 
     private ChannelszReport Head(PageQuery query, int count, int total) => new()

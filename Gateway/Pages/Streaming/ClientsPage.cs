@@ -24,7 +24,7 @@ internal sealed class ClientsPage(Func<IMonitoringGrain> monitoring, PageHead he
         }
         else
         {
-            await StreamingAnswer.PageAsync(context, ClientReport.Of(stats));
+            await StreamingAnswer.PageAsync(context, ClientReport.Of(stats), StreamingJson.Default.ClientReport);
         }
     }
 
@@ -42,7 +42,7 @@ internal sealed class ClientsPage(Func<IMonitoringGrain> monitoring, PageHead he
             Total = page.Total,
             Clients = [.. page.Items.Select(ClientReport.Of)],
             Unanswered = PageHead.OrNull(page.Unanswered),
-        });
+        }, StreamingJson.Default.ClientsReport);
     }
 }
 

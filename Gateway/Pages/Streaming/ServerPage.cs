@@ -38,6 +38,6 @@ internal sealed class ServerPage(Func<IMonitoringGrain> monitoring, StreamingTra
             OpenFds = descriptors?.OpenCount,
             MaxFds = descriptors?.MaxCount,
             Unanswered = PageHead.OrNull(totals.Unanswered),
-        });
+        }, StreamingJson.Default.ServerReport);
     }
 }

@@ -22,7 +22,7 @@ internal sealed class StorePage(Func<IMonitoringGrain> monitoring, StreamingOpti
             TotalMsgs = totals.Messages,
             TotalBytes = totals.Bytes,
             Unanswered = PageHead.OrNull(totals.Unanswered),
-        });
+        }, StreamingJson.Default.StoreReport);
     }
 
     /// <summary>The store type. A clustered file store is reported as <c>RAFT_FILE</c>, although in Bayou it is the same store.</summary>

@@ -1,7 +1,7 @@
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Streaming;
@@ -9,19 +9,10 @@ namespace Bayou.Gateway.Pages.Streaming;
 /// <summary>Writes answers in the form that NATS Streaming gives them, byte for byte, since scripts read them.</summary>
 internal static class StreamingAnswer
 {
-    private static readonly JsonSerializerOptions Indented = new()
+    /// <summary>Writes a page as JSON.</summary>
+    public static Task PageAsync<T>(HttpContext context, T page, JsonTypeInfo<T> type)
     {
-        WriteIndented = true,
-        NewLine = "\n",
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
-
-    /// <summary>Writes a page as JSON. Property names become snake_case; null properties are left out.</summary>
-    public static Task PageAsync<T>(HttpContext context, T page)
-    {
-        var json = EscapeMarkup(JsonSerializer.Serialize(page, Indented));
+        var json = EscapeMarkup(ReportJson.Indent(page, type, newLine: "\n"));
         if (PageQuery.Text(context.Request.Query, "callback") is { } callback)
         {
             return WriteAsync(context, StatusCodes.Status200OK, "application/javascript", $"{callback}({json})");
@@ -59,3 +50,15 @@ internal static class StreamingAnswer
         return context.Response.Body.WriteAsync(bytes, context.RequestAborted).AsTask();
     }
 }
+
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Serialization,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(ChannelReport))]
+[JsonSerializable(typeof(ChannelszReport))]
+[JsonSerializable(typeof(ClientReport))]
+[JsonSerializable(typeof(ClientsReport))]
+[JsonSerializable(typeof(ServerReport))]
+[JsonSerializable(typeof(StoreReport))]
+internal sealed partial class StreamingJson : JsonSerializerContext;

@@ -38,7 +38,7 @@ public static class StreamingMonitoringEndpoints
             Now = head.NowText,
             StartTime = GoFormat.Time(head.StartTime.Utc),
             Uptime = GoFormat.Uptime(head.Now - head.StartTime),
-        }));
+        }, StreamingJson.Default.ServerReport));
         return endpoints;
     }
 

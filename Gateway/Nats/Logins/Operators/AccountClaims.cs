@@ -13,31 +13,31 @@ internal sealed record AccountClaims : IClaims
 
     public static PrefixByte Issuer => PrefixByte.Operator;
 
-    public IReadOnlyList<ImportClaims> Imports { get; init; } = [];
+    public IReadOnlyList<ImportClaims> Imports { get; set; } = [];
 
-    public IReadOnlyList<ExportClaims> Exports { get; init; } = [];
+    public IReadOnlyList<ExportClaims> Exports { get; set; } = [];
 
-    public LimitClaims Limits { get; init; } = new();
+    public LimitClaims Limits { get; set; } = new();
 
-    public IReadOnlyList<SigningKeyClaims> SigningKeys { get; init; } = [];
+    public IReadOnlyList<SigningKeyClaims> SigningKeys { get; set; } = [];
 
     /// <summary>Revoked users, each with a time in seconds since 1970. A user's JWTs issued at or before that time are invalid.</summary>
-    public RevocationClaims Revocations { get; init; } = [];
+    public RevocationClaims Revocations { get; set; } = [];
 
     /// <summary>Permissions of users that have none of their own.</summary>
-    public PermissionClaims DefaultPermissions { get; init; } = new();
+    public PermissionClaims DefaultPermissions { get; set; } = new();
 
-    public Dictionary<string, IReadOnlyList<DestinationClaims>> Mappings { get; init; } = [];
+    public Dictionary<string, IReadOnlyList<DestinationClaims>> Mappings { get; set; } = [];
 
-    public CalloutClaims Authorization { get; init; } = new();
+    public CalloutClaims Authorization { get; set; } = new();
 
-    public TraceClaims? Trace { get; init; }
+    public TraceClaims? Trace { get; set; }
 
-    public IReadOnlyList<string> Tags { get; init; } = [];
+    public IReadOnlyList<string> Tags { get; set; } = [];
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public int Version { get; init; }
+    public int Version { get; set; }
 
     public AccountLimits ToLimits() => new()
     {
@@ -78,14 +78,14 @@ internal sealed record AccountClaims : IClaims
 /// <summary>Limits for streams: those of the account, or of the streams with one number of replicas.</summary>
 internal record StorageClaims
 {
-    public long MemStorage { get; init; }
-    public long DiskStorage { get; init; }
-    public long Streams { get; init; }
-    public long Consumer { get; init; }
-    public long MaxAckPending { get; init; }
-    public long MemMaxStreamBytes { get; init; }
-    public long DiskMaxStreamBytes { get; init; }
-    public bool MaxBytesRequired { get; init; }
+    public long MemStorage { get; set; }
+    public long DiskStorage { get; set; }
+    public long Streams { get; set; }
+    public long Consumer { get; set; }
+    public long MaxAckPending { get; set; }
+    public long MemMaxStreamBytes { get; set; }
+    public long DiskMaxStreamBytes { get; set; }
+    public bool MaxBytesRequired { get; set; }
 
     public bool AllowStorage => MemStorage != 0 || DiskStorage != 0;
 
@@ -107,21 +107,21 @@ internal record StorageClaims
 /// <summary>Limits that the operator has set for an account.</summary>
 internal sealed record LimitClaims : StorageClaims
 {
-    public long Subs { get; init; }
-    public long Payload { get; init; }
-    public long Conn { get; init; }
+    public long Subs { get; set; }
+    public long Payload { get; set; }
+    public long Conn { get; set; }
 
-    public long Leaf { get; init; }
-    public long Imports { get; init; }
-    public long Exports { get; init; }
+    public long Leaf { get; set; }
+    public long Imports { get; set; }
+    public long Exports { get; set; }
 
     /// <summary>Whether the account may export subjects with wildcards.</summary>
-    public bool Wildcards { get; init; }
+    public bool Wildcards { get; set; }
 
-    public bool DisallowBearer { get; init; }
+    public bool DisallowBearer { get; set; }
 
     /// <summary>Limits for streams by number of replicas, such as <c>R3</c>, used in place of the account-wide limits.</summary>
-    public IReadOnlyDictionary<string, StorageClaims> TieredLimits { get; init; } = new Dictionary<string, StorageClaims>();
+    public IReadOnlyDictionary<string, StorageClaims> TieredLimits { get; set; } = new Dictionary<string, StorageClaims>();
 }
 
 internal sealed record DestinationClaims(string Subject = "", int Weight = 0, string? Cluster = null);
@@ -135,13 +135,13 @@ internal sealed record CalloutClaims
     private const string Any = "*";
 
     /// <summary>Users that bypass the service.</summary>
-    public IReadOnlyList<string> AuthUsers { get; init; } = [];
+    public IReadOnlyList<string> AuthUsers { get; set; } = [];
 
     /// <summary>Other accounts to which the service may admit clients; <c>*</c> for all.</summary>
-    public IReadOnlyList<string> AllowedAccounts { get; init; } = [];
+    public IReadOnlyList<string> AllowedAccounts { get; set; } = [];
 
     /// <summary>Public key for which requests are encrypted; empty for unencrypted requests.</summary>
-    public string Xkey { get; init; } = "";
+    public string Xkey { get; set; } = "";
 
     public bool Allow(string account) => AllowedAccounts is [Any] || AllowedAccounts.Contains(account);
 }
@@ -162,18 +162,18 @@ internal sealed class SigningKeyConverter : JsonConverter<SigningKeyClaims>
             return new SigningKeyClaims(reader.GetString()!, null);
         }
 
-        return JsonSerializer.Deserialize<Scope>(ref reader, options) is { Kind: "user_scope" } scope
+        return JsonSerializer.Deserialize(ref reader, JwtJson.ToRead<Scope>()) is { Kind: "user_scope" } scope
             ? new SigningKeyClaims(scope.Key, scope.Template)
             : throw new JsonException("unknown signing key scope");
     }
 
     public override void Write(Utf8JsonWriter writer, SigningKeyClaims value, JsonSerializerOptions options) => throw new NotSupportedException();
 
-    private sealed record Scope
+    internal sealed record Scope
     {
-        public string Kind { get; init; } = "";
-        public string Key { get; init; } = "";
-        public RightsClaims Template { get; init; } = new();
+        public string Kind { get; set; } = "";
+        public string Key { get; set; } = "";
+        public RightsClaims Template { get; set; } = new();
     }
 }
 

@@ -10,32 +10,32 @@ internal sealed record Jwt<T>
 {
     /// <summary>The public key of the signer.</summary>
     [JsonPropertyName("iss")]
-    public string Issuer { get; init; } = "";
+    public string Issuer { get; set; } = "";
 
     /// <summary>The public key of the operator, account or user that the JWT is about.</summary>
     [JsonPropertyName("sub")]
-    public string Subject { get; init; } = "";
+    public string Subject { get; set; } = "";
 
     /// <summary>The audience. An auth callout service puts the name of the client's account here.</summary>
     [JsonPropertyName("aud")]
-    public string Audience { get; init; } = "";
+    public string Audience { get; set; } = "";
 
     [JsonPropertyName("jti")]
-    public string Id { get; init; } = "";
+    public string Id { get; set; } = "";
 
-    public string Name { get; init; } = "";
+    public string Name { get; set; } = "";
 
     [JsonPropertyName("iat")]
-    public long IssuedAt { get; init; }
+    public long IssuedAt { get; set; }
 
     [JsonPropertyName("exp")]
-    public long Expires { get; init; }
+    public long Expires { get; set; }
 
     [JsonPropertyName("nbf")]
-    public long NotBefore { get; init; }
+    public long NotBefore { get; set; }
 
     [JsonPropertyName("nats")]
-    public T Claims { get; init; } = new();
+    public T Claims { get; set; } = new();
 
     /// <summary>Why the JWT is not valid at the given time; null if it is.</summary>
     public string? CheckTime(long now) => Expires > 0 && Expires <= now ? "claim is expired" : NotBefore > now ? "claim is not yet valid" : null;

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins.Operators;
@@ -22,13 +21,6 @@ internal static class JwtReader
     private const string FirstAlgorithm = "ed25519";
 
     private static readonly Header Usual = new("JWT", "ed25519-nkey");
-
-    private static readonly JsonSerializerOptions Format = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        RespectNullableAnnotations = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { TakeNullForNothing } },
-    };
 
     /// <summary>Reads a JWT and verifies its signature. The caller must check that the issuer is trusted.</summary>
     /// <returns>The error; null on success.</returns>
@@ -85,24 +77,7 @@ internal static class JwtReader
     private static Header ReadHeader(string part) => part == UsualHeader ? Usual : Parse<Header>(Base64Url.DecodeFromChars(part));
 
     private static T Parse<T>(ReadOnlySpan<byte> json) =>
-        HasEmptyItems(json) ? throw new JsonException() : JsonSerializer.Deserialize<T>(json, Format) ?? throw new JsonException();
-
-    /// <summary>Treats null as the default value of a property, because the NATS tools write empty lists and records as null.</summary>
-    private static void TakeNullForNothing(JsonTypeInfo type)
-    {
-        foreach (var property in type.Properties.Where(static property => property is { Set: not null, IsSetNullable: false, PropertyType.IsValueType: false }))
-        {
-            var set = property.Set!;
-            property.IsSetNullable = true;
-            property.Set = (target, value) =>
-            {
-                if (value is not null)
-                {
-                    set(target, value);
-                }
-            };
-        }
-    }
+        HasEmptyItems(json) ? throw new JsonException() : JsonSerializer.Deserialize(json, JwtJson.ToRead<T>()) ?? throw new JsonException();
 
     /// <summary>Whether any list contains null, which would be an entry without a subject.</summary>
     private static bool HasEmptyItems(ReadOnlySpan<byte> json)
@@ -127,7 +102,7 @@ internal static class JwtReader
         return false;
     }
 
-    private sealed record Header(string Typ = "", string Alg = "")
+    internal sealed record Header(string Typ = "", string Alg = "")
     {
         public bool IsFirstVersion => Alg.Equals(FirstAlgorithm, StringComparison.OrdinalIgnoreCase);
     }

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins.Operators;
@@ -11,16 +10,11 @@ internal static class JwtWriter
 {
     private const int SignatureBytes = 64;
 
-    private static readonly JsonSerializerOptions Format = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    };
-
     /// <summary>Signs claims in the name of the key's owner.</summary>
     public static string Sign<T>(Jwt<T> jwt, KeyPair key)
         where T : class, IClaims, new()
     {
-        var content = JsonSerializer.SerializeToUtf8Bytes(jwt with { Issuer = key.GetPublicKey() }, Format);
+        var content = JsonSerializer.SerializeToUtf8Bytes(jwt with { Issuer = key.GetPublicKey() }, JwtJson.ToWrite<Jwt<T>>());
         var signed = $"{JwtReader.UsualHeader}.{Base64Url.EncodeToString(content)}";
         var signature = new byte[SignatureBytes];
         key.Sign(Encoding.ASCII.GetBytes(signed), signature);

@@ -11,26 +11,26 @@ internal record RightsClaims : PermissionClaims
 {
     /// <summary>Networks that the user may connect from, such as <c>10.0.0.0/8</c>; empty for all.</summary>
     [JsonConverter(typeof(NetworkListConverter))]
-    public IReadOnlyList<string> Src { get; init; } = [];
+    public IReadOnlyList<string> Src { get; set; } = [];
 
     /// <summary>Times of the day at which the user may be connected; empty for all.</summary>
-    public IReadOnlyList<TimeClaims> Times { get; init; } = [];
+    public IReadOnlyList<TimeClaims> Times { get; set; } = [];
 
     /// <summary>Time zone of <see cref="Times"/>; empty for that of the server.</summary>
-    public string TimesLocation { get; init; } = "";
+    public string TimesLocation { get; set; } = "";
 
-    public long Subs { get; init; }
+    public long Subs { get; set; }
 
-    public long Data { get; init; }
+    public long Data { get; set; }
 
-    public long Payload { get; init; }
+    public long Payload { get; set; }
 
     /// <summary>Whether the JWT is enough to log in, without a signature.</summary>
-    public bool BearerToken { get; init; }
+    public bool BearerToken { get; set; }
 
-    public bool ProxyRequired { get; init; }
+    public bool ProxyRequired { get; set; }
 
-    public IReadOnlyList<string> AllowedConnectionTypes { get; init; } = [];
+    public IReadOnlyList<string> AllowedConnectionTypes { get; set; } = [];
 
     /// <summary>Whether no permission or limit is set. This is required of a user whose signing key has a template.</summary>
     public bool AreEmpty => !HavePermissions && Src.Count == 0 && Times.Count == 0 && TimesLocation.Length == 0 && (Subs, Data, Payload) == (0, 0, 0)
@@ -47,11 +47,11 @@ internal record RightsClaims : PermissionClaims
 /// <summary>A user's permissions: where it may publish, what it may subscribe to, and how it may reply.</summary>
 internal record PermissionClaims
 {
-    public SubjectClaims Pub { get; init; } = new();
+    public SubjectClaims Pub { get; set; } = new();
 
-    public SubjectClaims Sub { get; init; } = new();
+    public SubjectClaims Sub { get; set; } = new();
 
-    public ResponseClaims? Resp { get; init; }
+    public ResponseClaims? Resp { get; set; }
 
     public bool HavePermissions => Pub.Allow.Count + Pub.Deny.Count + Sub.Allow.Count + Sub.Deny.Count > 0 || Resp is not null;
 
@@ -72,9 +72,9 @@ internal record PermissionClaims
 
 internal sealed record SubjectClaims
 {
-    public IReadOnlyList<string> Allow { get; init; } = [];
+    public IReadOnlyList<string> Allow { get; set; } = [];
 
-    public IReadOnlyList<string> Deny { get; init; } = [];
+    public IReadOnlyList<string> Deny { get; set; } = [];
 }
 
 /// <summary>Permission to reply to requests; 0 stands for the default.</summary>
@@ -101,7 +101,7 @@ internal sealed class NetworkListConverter : JsonConverter<IReadOnlyList<string>
     public override IReadOnlyList<string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.TokenType == JsonTokenType.String
             ? reader.GetString()!.Split(',', StringSplitOptions.TrimEntries)
-            : JsonSerializer.Deserialize<string[]>(ref reader, options) ?? [];
+            : JsonSerializer.Deserialize(ref reader, JwtJson.ToRead<string[]>()) ?? [];
 
     public override void Write(Utf8JsonWriter writer, IReadOnlyList<string> value, JsonSerializerOptions options) => throw new NotSupportedException();
 }

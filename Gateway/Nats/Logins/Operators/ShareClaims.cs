@@ -8,28 +8,28 @@ namespace Bayou.Gateway.Logins.Operators;
 /// <summary>Subjects that an account lets others import.</summary>
 internal sealed record ExportClaims
 {
-    public string Subject { get; init; } = "";
+    public string Subject { get; set; } = "";
 
     /// <summary><c>stream</c> or <c>service</c>.</summary>
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
     /// <summary>Whether an importer needs an <see cref="ActivationClaims">activation</see>.</summary>
-    public bool TokenReq { get; init; }
+    public bool TokenReq { get; set; }
 
     /// <summary>Revoked activations.</summary>
-    public RevocationClaims Revocations { get; init; } = [];
+    public RevocationClaims Revocations { get; set; } = [];
 
-    public string ResponseType { get; init; } = "";
+    public string ResponseType { get; set; } = "";
 
     /// <summary>Time for an answer in nanoseconds; 0 for the default.</summary>
-    public long ResponseThreshold { get; init; }
+    public long ResponseThreshold { get; set; }
 
-    public int AccountTokenPosition { get; init; }
+    public int AccountTokenPosition { get; set; }
 
     /// <summary>Where the service's latency is reported; null for no reports.</summary>
-    public LatencyClaims? ServiceLatency { get; init; }
+    public LatencyClaims? ServiceLatency { get; set; }
 
-    public bool AllowTrace { get; init; }
+    public bool AllowTrace { get; set; }
 
     /// <param name="accounts">Accounts that may import the export; empty for all.</param>
     public ExportOptions ToOptions(IReadOnlyList<string> accounts) => new()
@@ -49,10 +49,10 @@ internal sealed record ExportClaims
 internal sealed record LatencyClaims
 {
     /// <summary>Percentage of the requests to measure, or <c>headers</c> to measure only requests with tracing headers.</summary>
-    public JsonElement Sampling { get; init; }
+    public JsonElement Sampling { get; set; }
 
     /// <summary>Subject on which the measurements are published.</summary>
-    public string Results { get; init; } = "";
+    public string Results { get; set; } = "";
 
     public int Percentage => Sampling.ValueKind == JsonValueKind.Number && Sampling.TryGetInt32(out var percentage) ? Math.Clamp(percentage, 0, 100) : 0;
 }
@@ -60,26 +60,26 @@ internal sealed record LatencyClaims
 /// <summary>Subjects of another account that an account uses.</summary>
 internal sealed record ImportClaims
 {
-    public string Subject { get; init; } = "";
+    public string Subject { get; set; } = "";
 
-    public string Account { get; init; } = "";
+    public string Account { get; set; } = "";
 
     /// <summary>The JWT of the activation, if the exporter requires one.</summary>
-    public string Token { get; init; } = "";
+    public string Token { get; set; } = "";
 
     /// <summary>
     /// The older form of renaming. For a stream it is a prefix; for a service it is the exporter's subject, and <see cref="Subject"/> is local.
     /// </summary>
-    public string To { get; init; } = "";
+    public string To { get; set; } = "";
 
     /// <summary>The subject in the importing account; empty to keep the exporter's.</summary>
-    public string LocalSubject { get; init; } = "";
+    public string LocalSubject { get; set; } = "";
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public bool Share { get; init; }
+    public bool Share { get; set; }
 
-    public bool AllowTrace { get; init; }
+    public bool AllowTrace { get; set; }
 
     public ImportOptions ToOptions()
     {
@@ -104,17 +104,17 @@ internal sealed record ActivationClaims : IClaims
 
     public static PrefixByte Issuer => PrefixByte.Account;
 
-    public string Subject { get; init; } = "";
+    public string Subject { get; set; } = "";
 
     /// <summary><c>stream</c> or <c>service</c>.</summary>
     [JsonPropertyName("kind")]
-    public string ImportType { get; init; } = "";
+    public string ImportType { get; set; } = "";
 
-    public string IssuerAccount { get; init; } = "";
+    public string IssuerAccount { get; set; } = "";
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public int Version { get; init; }
+    public int Version { get; set; }
 }
 
 /// <summary>Kinds of exports and imports.</summary>

@@ -80,20 +80,34 @@ internal sealed record OperatorClaims : IClaims
     public static PrefixByte Issuer => PrefixByte.Operator;
 
     /// <summary>Keys that sign in the operator's name.</summary>
-    public IReadOnlyList<string> SigningKeys { get; init; } = [];
+    public IReadOnlyList<string> SigningKeys { get; set; } = [];
 
-    public string SystemAccount { get; init; } = "";
+    public string SystemAccount { get; set; } = "";
 
     /// <summary>URL of the server that has the operator's accounts, under the path <c>accounts</c>; empty for none.</summary>
-    public string AccountServerUrl { get; init; } = "";
+    public string AccountServerUrl { get; set; } = "";
 
     /// <summary>The minimum server version; empty for any.</summary>
-    public string AssertServerVersion { get; init; } = "";
+    public string AssertServerVersion { get; set; } = "";
 
     /// <summary>Whether only <see cref="SigningKeys"/> sign: neither the operator itself, nor accounts themselves.</summary>
-    public bool StrictSigningKeyUsage { get; init; }
+    public bool StrictSigningKeyUsage { get; set; }
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public int Version { get; init; }
+    public int Version { get; set; }
+}
+
+/// <summary>Content of a JWT by which an operator deletes accounts. Such a JWT has no type.</summary>
+internal sealed record DeletionClaims : IClaims
+{
+    public static string Kind => "";
+
+    public static PrefixByte Issuer => PrefixByte.Operator;
+
+    public IReadOnlyList<string> Accounts { get; set; } = [];
+
+    public string Type { get; set; } = "";
+
+    public int Version { get; set; }
 }

@@ -12,13 +12,13 @@ internal sealed record UserClaims : RightsClaims, IClaims
     public static PrefixByte Issuer => PrefixByte.Account;
 
     /// <summary>The user's account, if one of its signing keys signed the JWT; empty if the account's own key did.</summary>
-    public string IssuerAccount { get; init; } = "";
+    public string IssuerAccount { get; set; } = "";
 
-    public IReadOnlyList<string> Tags { get; init; } = [];
+    public IReadOnlyList<string> Tags { get; set; } = [];
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public int Version { get; init; }
+    public int Version { get; set; }
 
     /// <summary>Adds the limits for which a JWT has no field, from tags such as <c>bayou.max_connections:10</c>. Returns what is wrong, or null.</summary>
     public string? AddLimits(ref AccountLimits? limits)

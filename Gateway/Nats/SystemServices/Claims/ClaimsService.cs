@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using System.Threading.Channels;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins.Operators;
@@ -12,7 +14,6 @@ using Bayou.Records.Network;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using NATS.NKeys;
 
 namespace Bayou.Gateway.SystemServices.Claims;
 
@@ -20,7 +21,7 @@ namespace Bayou.Gateway.SystemServices.Claims;
 /// Accepts updated account JWTs and lists the known accounts for the operator's tools (<c>nsc push</c>, <c>nsc pull</c>), which ask over the system account.
 /// With a directory, the servers of a cluster send each other the updates that they have missed.
 /// </summary>
-internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IAccountSource
+internal sealed partial class ClaimsService : BackgroundService, IInternalSubscriber, IAccountSource
 {
     private const int MaxWaiting = 1024;
     private const string Requests = "$SYS.REQ.CLAIMS.";
@@ -204,7 +205,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
                 _replies.Send(request.ReplyTo, [], Encoding.UTF8.GetBytes(Accounts.Find(tokens[3])?.Text ?? ""));
                 break;
             case "LIST":
-                Answer(request, new { Server = _system.Describe(), Data = Accounts.All.Select(static account => account.Name) });
+                Answer(request, new Names(_system.Describe(), Accounts.All.Select(static account => account.Name)), AnswerJson.Default.Names);
                 break;
             default:
                 Pack(request);
@@ -337,28 +338,32 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         return all;
     }
 
-    private void Answer(Request request, string? account, string message, string? error) => Answer(request, error is null
-        ? new { Server = _system.Describe(), Data = new { Account = account, Code = StatusCodes.Status200OK, Message = message } }
-        : new { Server = _system.Describe(), Error = new { Account = account, Code = StatusCodes.Status500InternalServerError, Description = error } });
+    private void Answer(Request request, string? account, string message, string? error)
+    {
+        var result = error is null
+            ? new Result(_system.Describe(), Data: new Outcome(account, StatusCodes.Status200OK, Message: message))
+            : new Result(_system.Describe(), Error: new Outcome(account, StatusCodes.Status500InternalServerError, Description: error));
+        Answer(request, result, AnswerJson.Default.Result);
+    }
 
-    private void Answer(Request request, object answer) => _replies.Send(request.ReplyTo, [], ReportJson.Write(answer));
+    private void Answer<T>(Request request, T answer, JsonTypeInfo<T> type) => _replies.Send(request.ReplyTo, [], ReportJson.Write(answer, type));
 
     private sealed record Request(string Subject, byte[] ReplyTo, byte[] Body)
     {
         public string Text => Encoding.UTF8.GetString(Body);
     }
-}
 
-/// <summary>Content of a JWT by which an operator deletes accounts. Such a JWT has no type.</summary>
-internal sealed record DeletionClaims : IClaims
-{
-    public static string Kind => "";
+    private sealed record Names(SystemServer Server, IEnumerable<string> Data);
 
-    public static PrefixByte Issuer => PrefixByte.Operator;
+    private sealed record Result(SystemServer Server, Outcome? Data = null, Outcome? Error = null);
 
-    public IReadOnlyList<string> Accounts { get; init; } = [];
+    private sealed record Outcome(string? Account, int Code, string? Message = null, string? Description = null);
 
-    public string Type { get; init; } = "";
-
-    public int Version { get; init; }
+    [JsonSourceGenerationOptions(
+        GenerationMode = JsonSourceGenerationMode.Serialization,
+        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonSerializable(typeof(Names))]
+    [JsonSerializable(typeof(Result))]
+    private sealed partial class AnswerJson : JsonSerializerContext;
 }

@@ -1,5 +1,5 @@
 using System.Text;
-using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
@@ -8,10 +8,8 @@ namespace Bayou.Gateway.SystemServices.Monitoring;
 /// <summary>The response format of every page: indented JSON that any site may read, wrapped as JSONP if <c>?callback=</c> is given.</summary>
 public static class MonitoringAnswer
 {
-    private static readonly JsonSerializerOptions Indented = new(ReportJson.Compact) { WriteIndented = true };
-
-    /// <summary>A page's content. Property names become snake_case; null properties are left out.</summary>
-    public static IResult Json<T>(HttpContext context, T content) => Text(context, JsonSerializer.Serialize(content, Indented));
+    /// <summary>A page's content.</summary>
+    public static IResult Json<T>(HttpContext context, T content, JsonTypeInfo<T> type) => Text(context, ReportJson.Indent(content, type));
 
     /// <summary>A page's content that is JSON already.</summary>
     public static IResult Text(HttpContext context, string json, int statusCode = StatusCodes.Status200OK)

@@ -31,25 +31,31 @@ public static class MonitoringEndpoints
         ("subsz", "Subscriptions"), ("routez", "Routes"), ("leafz", "Leaf nodes"), ("gatewayz", "Gateways"), ("healthz", "Health probe"),
     ];
 
+    private static MonitoringJson Json => MonitoringJson.Default;
+
     /// <summary>Maps the pages and their index for every HTTP method, as nats-server does, since probes use HEAD. Callers may map further pages.</summary>
     public static IEndpointRouteBuilder MapMonitoring(this IEndpointRouteBuilder endpoints)
     {
-        Map(endpoints, "/varz", static async context => MonitoringAnswer.Json(context, await Get<VarzPage>(context).BuildAsync()));
-        Map(endpoints, "/connz", static context => MonitoringAnswer.Json(context, Get<ConnzPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/routez", static context => MonitoringAnswer.Json(context, Get<RoutezPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/subsz", static context => MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/subscriptionsz", static context => MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/accountz", static context => MonitoringAnswer.Json(context, Get<AccountzPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/accstatz", static context => MonitoringAnswer.Json(context, Get<AccstatzPage>(context).Build(context.Request.Query)));
+        Map(endpoints, "/varz", static async context => MonitoringAnswer.Json(context, await Get<VarzPage>(context).BuildAsync(), Json.VarzReport));
+        Map(endpoints, "/connz", static context => MonitoringAnswer.Json(context, Get<ConnzPage>(context).Build(context.Request.Query), Json.ConnzReport));
+        Map(endpoints, "/routez", static context => MonitoringAnswer.Json(context, Get<RoutezPage>(context).Build(context.Request.Query), Json.RoutezReport));
+        Map(endpoints, "/subsz", static context => MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query), Json.SubszReport));
+        Map(endpoints, "/subscriptionsz", static context =>
+            MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query), Json.SubszReport));
+        Map(endpoints, "/accountz", static context =>
+            MonitoringAnswer.Json(context, Get<AccountzPage>(context).Build(context.Request.Query), Json.AccountzReport));
+        Map(endpoints, "/accstatz", static context =>
+            MonitoringAnswer.Json(context, Get<AccstatzPage>(context).Build(context.Request.Query), Json.AccstatzReport));
         Map(endpoints, "/jsz", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
             ? MonitoringAnswer.Json(context, JsonElement.Parse(
-                await jetStream.BuildAsync(context.Request.Query) ?? throw new MonitoringQueryException("filtered response: not leader")))
-            : MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildJsz(context.Request.Query)));
+                await jetStream.BuildAsync(context.Request.Query) ?? throw new MonitoringQueryException("filtered response: not leader")), Json.JsonElement)
+            : MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildJsz(context.Request.Query), Json.JszReport));
         Map(endpoints, "/metrics/jetstream", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
             ? Results.Text(await jetStream.BuildMetricsAsync(), PrometheusText.ContentType, Encoding.UTF8)
             : Results.NotFound());
-        Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<LeafzPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<GatewayzPage>(context).Build(context.Request.Query)));
+        Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<LeafzPage>(context).Build(context.Request.Query), Json.LeafzReport));
+        Map(endpoints, "/gatewayz", static context =>
+            MonitoringAnswer.Json(context, Get<GatewayzPage>(context).Build(context.Request.Query), Json.GatewayzReport));
         Map(endpoints, "/healthz", AnswerHealthAsync);
         Map(endpoints, "/", static _ => Results.Text(IndexPage(), "text/html", Encoding.UTF8));
         return endpoints;
@@ -108,7 +114,8 @@ public static class MonitoringEndpoints
     private static async Task<IResult> AnswerHealthAsync(HttpContext context)
     {
         var report = await Get<HealthPage>(context).BuildAsync(context.Request.Query, context.Request.Headers.UserAgent.ToString());
-        return MonitoringAnswer.Text(context, Encoding.UTF8.GetString(ReportJson.Write(report with { StatusCode = null })), report.StatusCode!.Value);
+        var json = ReportJson.Write(report with { StatusCode = null }, Json.HealthReport);
+        return MonitoringAnswer.Text(context, Encoding.UTF8.GetString(json), report.StatusCode!.Value);
     }
 
     private static void Map(IEndpointRouteBuilder endpoints, string path, Func<HttpContext, IResult> answer) =>

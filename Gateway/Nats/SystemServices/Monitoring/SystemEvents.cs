@@ -24,9 +24,15 @@ internal sealed record SystemServer
 }
 
 /// <summary>The answer to a request for a page.</summary>
-internal sealed record SystemAnswer(SystemServer Server, object? Data = null, SystemError? Error = null);
+internal sealed record SystemAnswer(SystemServer Server, JsonElement? Data = null, SystemError? Error = null);
 
 internal sealed record SystemError(int Code, string Description);
+
+/// <summary>The answer to <c>IDZ</c>.</summary>
+internal sealed record ServerIdReport(string Name, string Host, string Id);
+
+/// <summary>The page <c>PROFILEZ</c>.</summary>
+internal sealed record ProfileReport(string Error);
 
 /// <summary>Statistics that a server sends in reply to a ping, and every ten seconds.</summary>
 internal sealed record SystemStatistics(SystemServer Server, SystemStats Statsz);

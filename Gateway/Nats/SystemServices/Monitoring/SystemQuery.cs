@@ -1,11 +1,12 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary>A request in the system account: the query of a page as JSON, and filters for the servers that should answer.</summary>
-internal sealed class SystemQuery
+internal sealed partial class SystemQuery
 {
     private const char TagSeparator = '\n';
 
@@ -21,7 +22,7 @@ internal sealed class SystemQuery
         var values = new Dictionary<string, StringValues>(StringComparer.OrdinalIgnoreCase);
         if (!body.IsEmpty)
         {
-            foreach (var (name, value) in JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(body) ?? [])
+            foreach (var (name, value) in JsonSerializer.Deserialize(body, QueryJson.Default.DictionaryStringJsonElement) ?? [])
             {
                 Add(values, name, value);
             }
@@ -69,4 +70,8 @@ internal sealed class SystemQuery
             values[key] = shown;
         }
     }
+
+    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+    [JsonSerializable(typeof(Dictionary<string, JsonElement>))]
+    private sealed partial class QueryJson : JsonSerializerContext;
 }

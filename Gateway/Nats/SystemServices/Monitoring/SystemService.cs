@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Peers.Leaves;
@@ -53,6 +54,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         _time = time;
         _replies = new InternalPublishers(accounts.System.Router);
     }
+
+    private static MonitoringJson Json => MonitoringJson.Default;
 
     private string StatisticsSubject => $"$SYS.SERVER.{_identity.Id}.STATSZ";
 
@@ -139,8 +142,9 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         }
         else if (message.Publisher is ClientConnection client)
         {
-            var answer = new SystemAnswer(Describe(), Describe(client));
-            _ = Task.Run(() => new InternalPublishers(client.Account.Router).Send(replyTo, replyTo: [], ReportJson.Write(answer)));
+            var (server, user) = (Describe(), Describe(client));
+            _ = Task.Run(() => new InternalPublishers(client.Account.Router).Send(
+                replyTo, replyTo: [], ReportJson.Write(new SystemAnswer(server, DataOf(user, Json.UserDescription)), Json.SystemAnswer)));
         }
     }
 
@@ -150,9 +154,9 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     }
 
     /// <summary>Answers with the requested page, if this server passes the request's filters.</summary>
-    private async Task AnswerAsync(byte[] body, InternalPublishers replies, byte[] replyTo, Func<SystemQuery, Task<object?>> find)
+    private async Task AnswerAsync(byte[] body, InternalPublishers replies, byte[] replyTo, Func<SystemQuery, Task<byte[]?>> find)
     {
-        object? answer;
+        byte[]? answer;
         try
         {
             var wishes = SystemQuery.Parse(body);
@@ -162,17 +166,17 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         {
             // Whatever failed, the client must not wait in vain.
             var code = failure is JsonException ? StatusCodes.Status400BadRequest : StatusCodes.Status500InternalServerError;
-            answer = new SystemAnswer(Describe(), Error: new SystemError(code, failure.Message));
+            answer = Answer(error: new SystemError(code, failure.Message));
         }
 
         if (answer is not null)
         {
-            replies.Send(replyTo, replyTo: [], ReportJson.Write(answer));
+            replies.Send(replyTo, replyTo: [], answer);
         }
     }
 
     /// <summary>Builds the answer to a system request; null if this server is not the one to answer.</summary>
-    private async Task<object?> AnswerAsync(string subject, SystemQuery wishes)
+    private async Task<byte[]?> AnswerAsync(string subject, SystemQuery wishes)
     {
         var tokens = subject.Split('.');
         var page = tokens.ElementAtOrDefault(4) ?? "STATSZ";
@@ -183,12 +187,12 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         if (page == "STATSZ")
         {
-            return await MeasureAsync();
+            return ReportJson.Write(await MeasureAsync(), Json.SystemStatistics);
         }
 
         if (page == "IDZ")
         {
-            return new { _identity.Name, Get<AdvertisedAddresses>().Client.Host, _identity.Id };
+            return ReportJson.Write(new ServerIdReport(_identity.Name, Get<AdvertisedAddresses>().Client.Host, _identity.Id), Json.ServerIdReport);
         }
 
         if (page is "RELOAD" or "KICK" or "LDM")
@@ -196,7 +200,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             // These commands must address one server, not all of them.
             return tokens[3] == AllServers ? null
                 : Execute(page, wishes.Query) is { } problem ? throw new MonitoringQueryException(problem)
-                : new SystemAnswer(Describe());
+                : Answer();
         }
 
         wishes = page switch
@@ -206,11 +210,11 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             "HEALTHZ" => wishes.Rename("acc", "account"),
             _ => wishes,
         };
-        return await BuildAsync(page, wishes.Query) is { } data ? new SystemAnswer(Describe(), data) : null;
+        return await BuildAsync(page, wishes.Query) is { } data ? Answer(data) : null;
     }
 
     /// <summary>Builds the answer to a request about one account, or about all accounts.</summary>
-    private async Task<object?> AnswerAsync(string account, string page, SystemQuery wishes)
+    private async Task<byte[]?> AnswerAsync(string account, string page, SystemQuery wishes)
     {
         var isOne = account != AllServers;
         wishes = isOne ? wishes.With("acc", account) : wishes;
@@ -218,23 +222,28 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         if (page == "CONNS")
         {
             return isOne && Get<AccstatzPage>().Build(query).AccountStatz is [{ Conns: > 0 } one]
-                ? new AccountEvent(one, Describe(), GoFormat.Time(_time.GetUtcNow()))
+                ? ReportJson.Write(new AccountEvent(one, Describe(), GoFormat.Time(_time.GetUtcNow())), Json.AccountEvent)
                 : null;
         }
 
         var data = page switch
         {
-            "STATZ" => Get<AccstatzPage>().Build(query) is var report && (report.AccountStatz.Count > 0 || !isOne) ? report : null,
-            "INFO" => Get<AccountzPage>().Build(wishes.With("acc", account).Query).AccountDetail,
+            "STATZ" => Get<AccstatzPage>().Build(query) is var report && (report.AccountStatz.Count > 0 || !isOne) ? DataOf(report, Json.AccstatzReport) : null,
+            "INFO" => Get<AccountzPage>().Build(wishes.With("acc", account).Query).AccountDetail is { } detail ? DataOf(detail, Json.AccountReport) : null,
             "JSZ" => await BuildJszAsync(account, wishes.Rename("consumer", "consumers").Query),
             "SUBSZ" => await BuildAsync(page, wishes.With("subs", "1").Query),
             "CONNZ" or "LEAFZ" => await BuildAsync(page, query),
             _ => null,
         };
-        return data is null ? null : new SystemAnswer(Describe(), data);
+        return data is null ? null : Answer(data);
     }
 
-    private async Task<object> BuildJszAsync(string name, IQueryCollection query) =>
+    private byte[] Answer(JsonElement? data = null, SystemError? error = null) =>
+        ReportJson.Write(new SystemAnswer(Describe(), data, error), Json.SystemAnswer);
+
+    private static JsonElement? DataOf<T>(T page, JsonTypeInfo<T> type) => JsonElement.Parse(ReportJson.Write(page, type));
+
+    private async Task<JsonElement> BuildJszAsync(string name, IQueryCollection query) =>
         _services.GetService<IJetStreamReports>() is not { } jetStream ? throw new MonitoringQueryException("jetstream not enabled")
         : _accounts.Own.FirstOrDefault(account => account.Name == name) is not { } account ? throw new MonitoringQueryException($"account \"{name}\" not found")
         : !account.HasJetStream ? throw new MonitoringQueryException($"account \"{name}\" not jetstream enabled")
@@ -272,22 +281,22 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             : "client does not support Lame Duck Mode or is not ready to receive the notification";
     }
 
-    private async Task<object?> BuildAsync(string page, IQueryCollection query) => page switch
+    private async Task<JsonElement?> BuildAsync(string page, IQueryCollection query) => page switch
     {
-        "VARZ" => await Get<VarzPage>().BuildAsync(),
+        "VARZ" => DataOf(await Get<VarzPage>().BuildAsync(), Json.VarzReport),
         "CONNZ" when query.ContainsKey("filter_subject") && !query.ContainsKey("acc") =>
             throw new MonitoringQueryException("filter by subject only valid with account filtering"),
-        "CONNZ" => Get<ConnzPage>().Build(query),
-        "SUBSZ" => Get<SubszPage>().Build(query),
-        "ROUTEZ" => Get<RoutezPage>().Build(query),
-        "ACCOUNTZ" => Get<AccountzPage>().Build(query),
-        "ACCSTATZ" => Get<AccstatzPage>().Build(query),
-        "LEAFZ" => Get<LeafzPage>().Build(query),
-        "GATEWAYZ" => Get<GatewayzPage>().Build(query),
+        "CONNZ" => DataOf(Get<ConnzPage>().Build(query), Json.ConnzReport),
+        "SUBSZ" => DataOf(Get<SubszPage>().Build(query), Json.SubszReport),
+        "ROUTEZ" => DataOf(Get<RoutezPage>().Build(query), Json.RoutezReport),
+        "ACCOUNTZ" => DataOf(Get<AccountzPage>().Build(query), Json.AccountzReport),
+        "ACCSTATZ" => DataOf(Get<AccstatzPage>().Build(query), Json.AccstatzReport),
+        "LEAFZ" => DataOf(Get<LeafzPage>().Build(query), Json.LeafzReport),
+        "GATEWAYZ" => DataOf(Get<GatewayzPage>().Build(query), Json.GatewayzReport),
         "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => await jetStream.BuildAsync(query) is { } json ? JsonElement.Parse(json) : null,
-        "JSZ" => query.GetBool("leader-only") ? null : Get<AbsentFeatures>().BuildJsz(query),
-        "HEALTHZ" => await Get<HealthPage>().BuildAsync(query),
-        "PROFILEZ" => new { Error = "Bayou has no profiles of Go; use dotnet-trace or dotnet-dump" },
+        "JSZ" => query.GetBool("leader-only") ? null : DataOf(Get<AbsentFeatures>().BuildJsz(query), Json.JszReport),
+        "HEALTHZ" => DataOf(await Get<HealthPage>().BuildAsync(query), Json.HealthReport),
+        "PROFILEZ" => DataOf(new ProfileReport("Bayou has no profiles of Go; use dotnet-trace or dotnet-dump"), Json.ProfileReport),
         "RAFTZ" => throw new MonitoringQueryException("Bayou shows its Raft groups with `bayou cluster groups`"),
         _ => throw new MonitoringQueryException($"{page} is not supported by Bayou"),
     };
@@ -299,7 +308,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     {
         if (client.Account != AccountNames.Global)
         {
-            Publish($"$SYS.ACCOUNT.{client.Account}.CONNECT", () => new ClientEvent
+            Publish($"$SYS.ACCOUNT.{client.Account}.CONNECT", Json.ClientEvent, () => new ClientEvent
             {
                 Type = "io.nats.server.advisory.v1.client_connect",
                 Timestamp = GoFormat.Time(_time.GetUtcNow()),
@@ -320,7 +329,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         // The event counts from the client's point of view, as in nats-server: what the server received is what the client sent, and vice versa.
         var totals = ConnectionTotals.Of(connection);
-        Publish(isRefused ? $"$SYS.SERVER.{_identity.Id}.CLIENT.AUTH.ERR" : $"$SYS.ACCOUNT.{client.Account}.DISCONNECT", () => new ClientEvent
+        var subject = isRefused ? $"$SYS.SERVER.{_identity.Id}.CLIENT.AUTH.ERR" : $"$SYS.ACCOUNT.{client.Account}.DISCONNECT";
+        Publish(subject, Json.ClientEvent, () => new ClientEvent
         {
             Type = "io.nats.server.advisory.v1.client_disconnect",
             Timestamp = GoFormat.Time(_time.GetUtcNow()),
@@ -347,16 +357,17 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         {
             Publish(
                 $"$SYS.ACCOUNT.{account.Name}.SERVER.CONNS",
+                Json.AccountEvent,
                 () => new AccountEvent(Get<AccstatzPage>().Measure(account), Describe(), GoFormat.Time(_time.GetUtcNow())));
         }
     }
 
     /// <summary>Publishes an event if its subject has a subscriber; otherwise the event is not even built.</summary>
-    private void Publish(string subject, Func<object> describe)
+    private void Publish<T>(string subject, JsonTypeInfo<T> type, Func<T> describe)
     {
         if (_replies.Reaches(subject))
         {
-            _replies.Send(Encoding.UTF8.GetBytes(subject), replyTo: [], ReportJson.Write(describe()));
+            _replies.Send(Encoding.UTF8.GetBytes(subject), replyTo: [], ReportJson.Write(describe(), type));
         }
     }
 
@@ -382,7 +393,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         if (_replies.Reaches(StatisticsSubject))
         {
             var statistics = await MeasureAsync();
-            Publish(StatisticsSubject, () => statistics);
+            Publish(StatisticsSubject, Json.SystemStatistics, () => statistics);
         }
     }
 

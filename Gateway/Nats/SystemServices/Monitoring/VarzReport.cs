@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
@@ -35,7 +36,7 @@ internal sealed record VarzReport
     public VarzLeaf Leaf { get; init; } = new();
     public MqttReport Mqtt { get; init; } = new();
     public WebSocketReport Websocket { get; init; } = new();
-    public object Jetstream { get; init; } = EmptySection.Instance;
+    public JsonElement Jetstream { get; init; } = JsonElement.Parse("{}");
     public double TlsTimeout { get; init; }
     public long WriteDeadline { get; init; }
     public required string Start { get; init; }
@@ -68,12 +69,6 @@ internal sealed record VarzReport
     public required IReadOnlyDictionary<string, long> HttpReqStats { get; init; }
     public required string ConfigLoadTime { get; init; }
     public required string SystemAccount { get; init; }
-
-    /// <summary>The section of a nats-server feature that is unsupported or not configured: <c>{}</c>.</summary>
-    internal sealed class EmptySection
-    {
-        public static readonly EmptySection Instance = new();
-    }
 }
 
 /// <summary>A count for each kind of connection that nats-server has.</summary>

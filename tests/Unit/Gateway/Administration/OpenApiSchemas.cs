@@ -2,6 +2,7 @@ using System.ComponentModel.DataAnnotations;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Xml.Linq;
 using Bayou.Gateway.Pages.Administration;
@@ -12,7 +13,12 @@ namespace Bayou.Unit.Gateway.Administration;
 /// <summary>Makes the schemas of <c>openapi.json</c> from the types as the server serializes them. Their documentation comments are the descriptions.</summary>
 internal sealed class OpenApiSchemas
 {
-    private static readonly JsonSerializerOptions Json = RequestText.Json;
+    /// <summary>The server's format, but by reflection, since the code that writes answers has no list of their properties.</summary>
+    public static readonly JsonSerializerOptions Json = new(AnswerJson.Default.Options)
+    {
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
 
     private static readonly ILookup<string, XElement> Comments = new[] { typeof(Report).Assembly, typeof(AdminResult).Assembly }
         .SelectMany(static assembly => XDocument.Load(Path.ChangeExtension(assembly.Location, ".xml")).Descendants("member"))

@@ -34,7 +34,7 @@ public sealed partial class OperationsTests
         var request = Filled(operation, "a&b=é +\"%");
         Assert.Equal(Describe(request), Describe(RequestText.Read(operation, RequestText.Write(request))));
 
-        static string Describe(object request) => Encoding.UTF8.GetString(Answer.Of(200, request).Json);
+        static string Describe(object request) => JsonSerializer.Serialize(request, OpenApiSchemas.Json);
     }
 
     /// <summary>Released servers refuse a property that they do not know, and a required one may be 0.</summary>

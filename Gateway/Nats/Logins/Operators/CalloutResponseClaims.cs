@@ -1,7 +1,6 @@
-using Bayou.Gateway.Logins.Operators;
 using NATS.NKeys;
 
-namespace Bayou.Gateway.SystemServices.Callouts;
+namespace Bayou.Gateway.Logins.Operators;
 
 /// <summary>Content of the JWT by which a service answers.</summary>
 internal sealed record CalloutResponseClaims : IClaims
@@ -11,15 +10,15 @@ internal sealed record CalloutResponseClaims : IClaims
     public static PrefixByte Issuer => PrefixByte.Account;
 
     /// <summary>The user JWT for the client; empty if the login is refused.</summary>
-    public string Jwt { get; init; } = "";
+    public string Jwt { get; set; } = "";
 
     /// <summary>Why the login is refused; empty if it is accepted.</summary>
-    public string Error { get; init; } = "";
+    public string Error { get; set; } = "";
 
     /// <summary>The issuing account, if one of its signing keys signed the response.</summary>
-    public string IssuerAccount { get; init; } = "";
+    public string IssuerAccount { get; set; } = "";
 
-    public string Type { get; init; } = "";
+    public string Type { get; set; } = "";
 
-    public int Version { get; init; }
+    public int Version { get; set; }
 }
