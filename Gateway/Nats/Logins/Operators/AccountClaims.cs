@@ -124,7 +124,12 @@ internal sealed record LimitClaims : StorageClaims
     public IReadOnlyDictionary<string, StorageClaims> TieredLimits { get; set; } = new Dictionary<string, StorageClaims>();
 }
 
-internal sealed record DestinationClaims(string Subject = "", int Weight = 0, string? Cluster = null);
+internal sealed record DestinationClaims
+{
+    public string Subject { get; set; } = "";
+    public int Weight { get; set; }
+    public string? Cluster { get; set; }
+}
 
 /// <summary>Where an account's sampled messages are traced to; a sampling of 0 means all.</summary>
 internal sealed record TraceClaims(string Dest = "", int Sampling = 0);

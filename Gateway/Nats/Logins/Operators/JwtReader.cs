@@ -20,7 +20,7 @@ internal static class JwtReader
     /// <summary>Algorithm in the header of the first version.</summary>
     private const string FirstAlgorithm = "ed25519";
 
-    private static readonly Header Usual = new("JWT", "ed25519-nkey");
+    private static readonly Header Usual = new() { Typ = "JWT", Alg = "ed25519-nkey" };
 
     /// <summary>Reads a JWT and verifies its signature. The caller must check that the issuer is trusted.</summary>
     /// <returns>The error; null on success.</returns>
@@ -102,8 +102,12 @@ internal static class JwtReader
         return false;
     }
 
-    internal sealed record Header(string Typ = "", string Alg = "")
+    internal sealed record Header
     {
+        public string Typ { get; set; } = "";
+
+        public string Alg { get; set; } = "";
+
         public bool IsFirstVersion => Alg.Equals(FirstAlgorithm, StringComparison.OrdinalIgnoreCase);
     }
 }
