@@ -205,10 +205,6 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         return folder.Read("meta.key") is { } file && keys.Open(file, group) is null ? throw keys.Refuse(folder.Path) : new RaftLog(server.Groups, group, keys);
     }
 
-    /// <summary>The furthest log. Of those that end alike it is the copy's own, since another may have dropped entries that its files lack.</summary>
-    private static RaftLog? LogFor(Copy<StreamFolder> copy, List<Copy<StreamFolder>> copies) =>
-        copies.Prepend(copy).Select(static one => one.Log).OfType<RaftLog>().MaxBy(static log => log.End);
-
     private NatsStream Read(AssignedStream stream)
     {
         var (assignment, config) = (stream.Assignment, stream.Assignment.Description.Config);
@@ -227,8 +223,8 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
-            (best, var isRemoved) = FindFullest(stream, best, copies, message => IsConsumed(message, config, consumers));
-            var log = LogFor(best, copies);
+            (best, var isRemoved) = new ReplicaComparison(map, note).FindFullest(stream, best, copies, message => IsConsumed(message, config, consumers));
+            var log = ReplicaComparison.LogFor(best, copies);
             var replay = log is null ? null : new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report, note);
             var changes = replay is null ? null : Replay(log!, () => replay.Run(message => IsConsumed(message, config, consumers)), otherwise: null);
             changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
@@ -241,57 +237,6 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             Server = best?.Server.Name ?? "",
             Peers = assignment.Peers,
         };
-    }
-
-    /// <summary>
-    /// After a kill no file shows whether a missing block was emptied or lost, but another replica does. Each is brought to the end of the log, and the one
-    /// that then has the most is taken. A replica that may have missed a deletion for good is left out.
-    /// </summary>
-    /// <returns>
-    /// The replica and, if it is not the furthest, the messages that the furthest shows as removed: the log has no removals by limits or acks. Those that
-    /// left no trace there are kept, since a loss is worse than a repeat.
-    /// </returns>
-    private (Copy<StreamFolder> Copy, Func<ulong, bool>? IsRemoved) FindFullest(
-        AssignedStream stream, Copy<StreamFolder> furthest, List<Copy<StreamFolder>> copies, Func<BlockRecord, bool> isConsumed)
-    {
-        var (config, files) = (stream.Assignment.Description.Config, furthest.Files.Messages);
-        var rivals = copies.FindAll(copy => files.MayLackMessagesOf(copy.Files.Messages) && LogFor(copy, copies)?.Covers(copy.Log) == true);
-        if (rivals.Count == 0 || TryOut(furthest, isRemoved: null) is not { } first)
-        {
-            return (furthest, null);
-        }
-
-        var fullest = rivals.Select(rival => TryOut(rival, first.IsRemoved)).OfType<Trial>().Where(trial => trial.End == first.End).Prepend(first)
-            .MaxBy(trial => (trial.Weight, !trial.Copy.Files.Messages.SeemsDamaged(config)))!.Copy;
-        return (fullest, fullest == furthest ? null : first.IsRemoved);
-
-        // Null if the log cannot be replayed without a loss. The real replay reports that.
-        Trial? TryOut(Copy<StreamFolder> copy, Func<ulong, bool>? isRemoved)
-        {
-            var isDamaged = false;
-            var replay = new StreamReplay(
-                stream, copy.Files.Messages, LogFor(copy, copies)!, copies.Count >= stream.Assignment.Peers.Count, map, _ => isDamaged = true, static _ => { });
-            try
-            {
-                var changes = replay.Run(isConsumed);
-                if (isDamaged)
-                {
-                    return null;
-                }
-
-                var found = copy.Files.Messages.Weigh(config, changes, replay.Matters(isConsumed, files.LastTimestamp), isRemoved);
-                return new Trial(copy, changes.LastSequence, found.Weight, found.IsRemoved);
-            }
-            catch (InvalidDataException)
-            {
-                return null;
-            }
-            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && copy != furthest)
-            {
-                note($"Stream {stream.Account} > {stream.Name}: its replica in {copy.Server.Name} is not compared with the others: {exception.Message}");
-                return null;
-            }
-        }
     }
 
     /// <summary>Reports files with messages that the stream may lack for want of them, and a choice of files that is a guess.</summary>
@@ -352,19 +297,6 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             report(log.DamageOf(exception.Message));
             return otherwise;
         }
-    }
-
-    /// <summary>A replica after the replay of the log: its last sequence, the measure of its messages, and those that it shows as removed.</summary>
-    private sealed record Trial(Copy<StreamFolder> Copy, ulong End, UInt128 Weight, Func<ulong, bool> IsRemoved);
-
-    /// <summary>The files and the log that one server has of a stream or a consumer.</summary>
-    private sealed record Copy<T>(NatsDirectory Server, T Files, DateTimeOffset Created, RaftLog? Log)
-    {
-        /// <summary>Whether the server is in the assignment's group, as far as that is known.</summary>
-        public bool MayBeAssigned(Assignment assignment) => Log is not null || Server.Id is null || assignment.Peers.Contains(Server.Id);
-
-        /// <summary>Whether the copy cannot be left over from before the assignment.</summary>
-        public bool IsRecent(Assignment assignment) => Log is not null || Created >= assignment.Description.Created;
     }
 }
 
