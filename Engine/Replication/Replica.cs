@@ -145,7 +145,7 @@ internal sealed partial class Replica
         && ReachesMost(members.Voters) && (members.VotersOutgoing.Count == 0 || ReachesMost(members.VotersOutgoing));
 
     /// <summary>Whether the replica needs a leader, and knows none.</summary>
-    public bool MissesLeader => !_isRetired && Leader is null && (_machine.NeedsLeader || NeedsMembers);
+    public bool MissesLeader => !_isRetired && Leader is null && (_machine.NeedsLeader || NeedsMembers || _isBehind);
 
     /// <summary>Whether a membership change is outstanding, which only a leader can make.</summary>
     public bool NeedsMembers => WantedMembers() is { } wanted && (wanted.Leaving.Count > 0 || !wanted.AreMet(Membership));
@@ -395,6 +395,7 @@ internal sealed partial class Replica
             Halt();
         }
 
+        NoticeCatchingUp();
         PublishLeader();
     }
 

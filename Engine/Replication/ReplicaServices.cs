@@ -30,7 +30,7 @@ internal sealed record ReplicaServices(
     public StoppedGroups Stopped { get; } = new(Peers, Liveness);
 
     /// <inheritdoc cref="LaggingReplicas"/>
-    public LaggingReplicas Lagging { get; } = new(Peers, Options);
+    public LaggingReplicas Lagging { get; } = new(Peers, Liveness, Options);
 
     /// <inheritdoc cref="ClusterRoom"/>
     public ClusterRoom Room { get; } = new(Liveness);

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using Bayou.Links;
 using Bayou.Raft;
 using Bayou.Records;
@@ -143,8 +142,6 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
 
     /// <summary>The replicas of this worker, in order of their groups. This and the following members are for use on the worker only.</summary>
     public IReadOnlyCollection<Replica> Replicas => _replicas.Values;
-
-    public ReadOnlySpan<Replica> Awake => CollectionsMarshal.AsSpan(_awake);
 
     /// <summary>The replica of a group, if this silo has one.</summary>
     public Replica? Find(GroupId group) => _replicas.GetValueOrDefault(group);

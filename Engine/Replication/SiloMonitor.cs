@@ -36,7 +36,6 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 }
 
                 onWorker.Tick(now, services.Options.WakesPerTick);
-                services.Lagging.Survey(onWorker.Number, onWorker.Awake);
                 Volatile.Write(ref _handled[onWorker.Number], tick);
             }));
         }
@@ -56,7 +55,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
 
     public void OnHeartbeat(SiloNumber from, Heartbeat heartbeat)
     {
-        services.Lagging.OnHeartbeat(from, heartbeat.Lagging, services.Now);
+        services.Lagging.OnHeartbeat(from, heartbeat, workers, services.Now);
         services.Liveness.OnSent(from, heartbeat.Sent);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);
@@ -118,7 +117,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         var current = services.Peers.Current;
         foreach (var silo in current.Silos.Keys.Where(silo => silo != current.Own).Order())
         {
-            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, services.Room.AddTo(silo, new Heartbeat
+            var heartbeat = new Heartbeat
             {
                 WallClock = WallClock,
                 Led = (uint)services.Led.Value,
@@ -128,8 +127,8 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 KnownLevel = (uint)services.Level.Known,
                 RequiredLevel = (uint)services.Level.Required,
                 Stopped = { services.Stopped.Report() },
-                Lagging = { services.Lagging.Report(silo) },
-            }));
+            };
+            worker.OutgoingFrames.Add(silo, PeerLane.Control, FrameItem.Heartbeat, services.Lagging.AddTo(silo, services.Room.AddTo(silo, heartbeat)));
         }
     }
 

@@ -6,7 +6,6 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
-using Bayou.Records;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Monitoring;
@@ -47,7 +46,6 @@ internal sealed class ServerReplicas : IServerReplicas
 
     public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp
         || (HasCurrentMetadata && _host.Services.Lagging.HasHeardAll(_host.Services.Now)
-            && !_host.Services.Lagging.FindOwn(_host.Services.Now).Any(SeemsWell)
             && FindTroubles().All(static one => one.Trouble is not (ReplicaTrouble.Behind or ReplicaTrouble.NoRoom)));
 
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
@@ -127,10 +125,6 @@ internal sealed class ServerReplicas : IServerReplicas
         },
         channel.IsLeading));
 
-    /// <summary>Whether a replica is to stay here and knows of no trouble. One that is stopped or damaged lags too, and no wait would end that.</summary>
-    private bool SeemsWell(GroupId group) => _host.FindChannel(group) is { } channel && _host.Registry.PlacementOf(group) is { } placement
-        && placement.IsKeptOn(_host.Services.Peers.Current.Own) && TroubleOf(channel.Name, placement) is null;
-
     private ReplicaTrouble? TroubleOf(ChannelName name, ChannelPlacement placement)
     {
         var isKept = placement.IsKeptOn(_host.Services.Peers.Current.Own);
@@ -144,6 +138,9 @@ internal sealed class ServerReplicas : IServerReplicas
             { IsDamaged: true } => ReplicaTrouble.Damaged,
             _ when isKept && channel.Room.AwaitsRoom => ReplicaTrouble.NoRoom,
             { IsCurrent: false } when isKept => ReplicaTrouble.Behind,
+
+            // Without a majority no wait helps. And once the server is ready, the answer of one that comes later only shows entries that are on their way.
+            { IsBehind: true } replica when isKept && (replica.KnownLeader is null ? replica.ReachesMajority : !_hasCaughtUp) => ReplicaTrouble.Behind,
             _ => null,
         };
     }

@@ -298,6 +298,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _services.SettingsKnown.TrySetResult();
+        _services.Lagging.Begin(_services.Now);
         _store.ReleaseRecovered();
         _store.Files?.ConfirmGroups();
         await Task.WhenAll(_channels.All

@@ -55,7 +55,7 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
             }
         }
 
-        // Just after a start, only the leaders know which replicas lag.
+        // Just after a start, only the other servers know which replicas lag.
         var troubles = replicas.FindTroubles().Where(one => IsAskedFor(one.Stream)).ToList();
         return troubles.Count == 0 && account.Length == 0 && !replicas.HasCaughtUp
             ? [new("JETSTREAM", "JetStream has not caught up with the leaders of its streams yet")]

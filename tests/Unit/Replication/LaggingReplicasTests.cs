@@ -1,6 +1,6 @@
-using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
+using Bayou.Replication.Peers.Wire;
 using Bayou.Storage;
 using Xunit;
 
@@ -10,47 +10,86 @@ public sealed class LaggingReplicasTests
 {
     private const long Second = TimeSpan.TicksPerSecond;
 
-    private static readonly SiloNumber Near = new(2);
-    private static readonly SiloNumber Far = new(3);
+    private static readonly SiloNumber Other = new(2);
 
+    private readonly PeerLiveness _liveness = new(TimeSpan.FromMilliseconds(500));
     private readonly LaggingReplicas _lagging;
+    private readonly ReplicaWorker[] _workers;
 
     public LaggingReplicasTests()
     {
-        var silos = ((SiloNumber[])[new(1), Near, Far]).Select(static silo => KeyValuePair.Create(silo, new PeerIdentity($"{silo}", Guid.NewGuid())));
+        var silos = ((SiloNumber[])[new(1), Other]).Select(static silo => KeyValuePair.Create(silo, new PeerIdentity($"{silo}", Guid.NewGuid())));
         var own = new PeerDirectory.ClusterSnapshot("a", Guid.Empty, new SiloStart(1, 0)) { Own = new SiloNumber(1) };
-        _lagging = new LaggingReplicas(new PeerDirectory(own.With(silos, Far)), new ReplicationOptions());
-    }
-
-    /// <summary>Under load there is nearly always some group with more entries on their way than its leader keeps.</summary>
-    [Fact]
-    public void GroupThatHasCaughtUpOnce_DoesNotCountAgain()
-    {
-        _lagging.OnHeartbeat(Near, [7, 8], now: 1);
-        _lagging.OnHeartbeat(Near, [8], now: 2);
-        Assert.Equal([new GroupId(8)], _lagging.FindOwn(now: 2));
-        _lagging.OnHeartbeat(Near, [7], now: 3);
-        Assert.Empty(_lagging.FindOwn(now: 3));
-    }
-
-    /// <summary>A silo whose disk hangs sends no more heartbeats, but other frames keep it alive.</summary>
-    [Fact]
-    public void ReportThatIsNotRepeated_Ends()
-    {
-        _lagging.OnHeartbeat(Near, [7], now: Second);
-        Assert.Single(_lagging.FindOwn(2 * Second));
-        Assert.Empty(_lagging.FindOwn(4 * Second));
+        var peers = new PeerDirectory(own.With(silos, Other));
+        _lagging = new LaggingReplicas(peers, _liveness, new ReplicationOptions());
+        _workers = [new(0, new AtOnce(), new OutgoingFrames(peers, _liveness, network: null!), static exception => throw exception)];
     }
 
     [Fact]
-    public void WaitForTheOtherSilos_BeginsWithTheFirstOne()
+    public void Silo_AsksOnceItsReplicasAreOpen_AndUntilItIsAnswered()
     {
-        Assert.True(_lagging.HasHeardAll(59 * Second));
-        _lagging.OnHeartbeat(Near, [], now: 60 * Second);
-        _lagging.OnHeartbeat(Near, [], now: 61 * Second);
-        Assert.False(_lagging.HasHeardAll(61 * Second));
-        Assert.True(_lagging.HasHeardAll(63 * Second));
-        _lagging.OnHeartbeat(Far, [], now: 61 * Second);
-        Assert.True(_lagging.HasHeardAll(61 * Second));
+        Assert.False(Send().AsksLogEnds);
+        Assert.False(_lagging.HasHeardAll(60 * Second));
+        _lagging.Begin(60 * Second);
+        Receive(new() { AsksLogEnds = false }, 60 * Second);
+        Assert.True(Send().AsksLogEnds);
+        Assert.False(_lagging.HasHeardAll(60 * Second));
+
+        Receive(new() { AsksLogEnds = false, LogEnds = new() }, 60 * Second);
+        Assert.False(Send().AsksLogEnds);
+        Assert.True(_lagging.HasHeardAll(60 * Second));
+    }
+
+    [Fact]
+    public void Silo_AnswersOnceItsReplicasAreOpen_AndNotAtEachRepetition()
+    {
+        Assert.False(IsAnswered(0));
+        _lagging.Begin(0);
+        Assert.True(IsAnswered(0));
+        Assert.False(IsAnswered(Second / 10));
+        Assert.True(IsAnswered(Second));
+
+        bool IsAnswered(long now)
+        {
+            Receive(new() { AsksLogEnds = true }, now);
+            return Send().LogEnds is not null;
+        }
+    }
+
+    [Fact]
+    public void SiloOfAnEarlierRelease_IsNotWaitedFor()
+    {
+        _lagging.Begin(0);
+        Receive(new(), 0);
+        Assert.True(_lagging.HasHeardAll(0));
+    }
+
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 10)]
+    public void SiloThatDoesNotAnswer_IsWaitedFor_LongerIfItIsUp(bool isUp, int seconds)
+    {
+        _lagging.Begin(Second);
+        var end = (1 + seconds) * Second;
+        if (isUp)
+        {
+            _liveness.OnHeard(Other, new SiloStart(1, 0), SiloStart.None, end);
+        }
+
+        Assert.False(_lagging.HasHeardAll(end));
+        Assert.True(_lagging.HasHeardAll(end + 1));
+    }
+
+    private Heartbeat Send() => _lagging.AddTo(Other, new Heartbeat());
+
+    private void Receive(Heartbeat heartbeat, long now) => _lagging.OnHeartbeat(Other, heartbeat, _workers, now);
+
+    private sealed class AtOnce : IReplicaScheduler
+    {
+        public void Schedule(IThreadPoolWorkItem worker) => worker.Execute();
+
+        public void StartJournal(ISiloStore store) => throw new NotSupportedException();
+
+        public void RunLong(Func<Task> job) => throw new NotSupportedException();
     }
 }

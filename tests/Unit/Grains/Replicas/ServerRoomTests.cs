@@ -111,32 +111,55 @@ public sealed class ServerRoomTests
         await using var cluster = await MemoryCluster.StartAsync(3);
         var name = await FillWithoutOneAsync(cluster);
         cluster.LostLane = PeerLane.Bulk;
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == name);
+        await MemoryCluster.InsistAsync(async () => back.Host.Services.Lagging.HasHeardAll(back.Host.Services.Now) && Replicas().HasCurrentMetadata
+            && !Replicas().HasCaughtUp && !await IsHealthyAsync());
 
-        // On a busy machine the stream may be between two leaders in the moment of a start.
-        var isHeldBack = false;
-        for (var starts = 0; starts < 5 && !isHeldBack; starts++)
-        {
-            await cluster.EndAsync(isKilled: false, cluster.Servers.Where(server => server.Name == name));
-            await cluster.LeaderAsync("S");
-            await cluster.RestoreAsync();
-            var services = cluster.Servers.Single(server => server.Name == name).Host.Services;
-            await MemoryCluster.UntilAsync(
-                () => services.Peers.Current.Silos.Keys.Count(silo => services.Liveness.EchoFor(silo) != 0) == 2 && Replicas().HasCurrentMetadata);
-            isHeldBack = !Replicas().HasCaughtUp && !await IsHealthyAsync();
-        }
-
-        Assert.True(isHeldBack);
         cluster.LostLane = null;
         await MemoryCluster.InsistAsync(async () => Replicas().HasCaughtUp && await IsHealthyAsync());
 
-        ServerReplicas Replicas()
-        {
-            var back = cluster.Servers.Single(server => server.Name == name);
-            return new ServerReplicas(back.Host, () => back.Deliveries, new StreamingOptions());
-        }
+        ServerReplicas Replicas() => ReplicasOf(back);
 
         async Task<bool> IsHealthyAsync() =>
             await new JetStreamHealth(accounts: null!, Replicas(), static () => true, static () => true).CheckAsync(new("", "", "", IsMetaOnly: false)) is [];
+    }
+
+    /// <summary>After a start of the whole cluster a stream has no leader until it gets a request. The lack of room keeps the replica behind.</summary>
+    [Fact]
+    public async Task ServerThatComesBack_LearnsThatItLags_InAStreamWithoutALeader()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var name = await FillWithoutOneAsync(cluster);
+        await cluster.EndAsync(isKilled: false, cluster.Servers);
+        cluster.Limits[name] = 1_000_000;
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == name);
+        await MemoryCluster.UntilAsync(() => back["S"].Room.AwaitsRoom && !ReplicasOf(back).HasCaughtUp);
+
+        cluster.Limits[name] = 1 << 30;
+        await MemoryCluster.UntilAsync(() => back["S"].Committed.LastSequence >= 10 && cluster.Servers.All(static server => ReplicasOf(server).HasCaughtUp));
+    }
+
+    [Fact]
+    public async Task ClusterThatStartsAsAWhole_BecomesReady_AndWakesNoStreamWhoseReplicasAreLevel()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync("S");
+
+        // On a busy machine a leader may hand over just before the end.
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            await cluster.PublishAsync("S");
+            await cluster.SleepsAsync("S");
+            var replicas = cluster.Servers.Select(static server => server["S"].Replica).ToList();
+            await cluster.EndAsync(isKilled: false, cluster.Servers);
+            await cluster.RestoreAsync();
+            return replicas.TrueForAll(static replica => !replica.IsAwake) && replicas.DistinctBy(static replica => replica.End).Count() == 1;
+        });
+
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => ReplicasOf(server).HasCaughtUp));
+        Assert.All(cluster.Servers, static server => Assert.True(server["S"].Replica is { IsAwake: false, Asleep: null }));
     }
 
     [Fact]
@@ -266,6 +289,8 @@ public sealed class ServerRoomTests
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 600_000, version: 1));
         Assert.True(await IsStoredAsync(cluster, Sessions, "filters.a.0", 10));
     }
+
+    private static ServerReplicas ReplicasOf(MemoryCluster.Server server) => new(server.Host, () => server.Deliveries, new StreamingOptions());
 
     private static bool IsAboutRoom(string line) =>
         line.StartsWith("No room for stream", StringComparison.Ordinal) && line.Contains("within max_file_store", StringComparison.Ordinal);
