@@ -31,10 +31,12 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
     /// <inheritdoc/>
     public bool IsUpdatable => true;
 
+    public bool IssuesTickets => true;
+
     /// <summary>No server calls a gateway, so the ticket is not sent. Issuing it keeps this gateway's calls to that server through a renewal.</summary>
-    public string? IssueTicket(string serverId)
+    public string? IssueTicket(string holder)
     {
-        authenticator.IssueTicket(serverId);
+        authenticator.IssueTicket(holder);
         return null;
     }
 
@@ -59,7 +61,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
         }
 
         // The link ends with the route, but Orleans keeps its connection.
-        addresses.Set(node, name, authenticator.Watch(peer.ServerId, address));
+        addresses.Set(node, name, authenticator.Watch(peer.Holder, address));
         _silos[peer.ServerId] = name;
         if (PeerDescription.NumberOf(description, PeerDescription.AnswersKey) > 0 && PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
         {

@@ -40,7 +40,9 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>The two ways to form a cluster do not mix: each has its own key for the name.</summary>
     private string NameKey => IsByRoutes ? PeerDescription.MemberKey : PeerDescription.NodeKey;
 
-    public string? IssueTicket(string serverId) => authenticator.IssueTicket(serverId).ToString("N");
+    public bool IssuesTickets => true;
+
+    public string? IssueTicket(string holder) => authenticator.IssueTicket(holder).ToString("N");
 
     public void RenewTickets() => authenticator.RenewTickets();
 
@@ -150,13 +152,13 @@ internal sealed partial class PeerAnnouncer(
         }
         else if (PeerDescription.AddressOf(peer, description, PortUse.Silo) is { } silo)
         {
-            silos.Set(node, name, authenticator.Watch(peer.ServerId, silo));
+            silos.Set(node, name, authenticator.Watch(peer.Holder, silo));
         }
 
         if (PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
         {
             LogPeer(node, link);
-            links.SetAddress(node, authenticator.Watch(peer.ServerId, link));
+            links.SetAddress(node, authenticator.Watch(peer.Holder, link));
         }
     }
 

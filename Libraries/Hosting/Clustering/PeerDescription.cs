@@ -61,12 +61,12 @@ internal static class PeerDescription
     /// <summary>Whether the server knows of no stream or channel in that cluster.</summary>
     public const string EmptyKey = "empty";
 
-    /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
+    /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket or its proof yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {
         var ticket = Guid.Empty;
         var isShared = Names(SharesKey);
-        if (isShared && !Guid.TryParse(TextOf(description, RouteMesh.TicketKey), out ticket))
+        if (peer.OwesProof || (isShared && !Guid.TryParse(TextOf(description, RouteMesh.TicketKey), out ticket)))
         {
             return null;
         }

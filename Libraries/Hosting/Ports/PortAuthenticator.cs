@@ -45,13 +45,13 @@ internal sealed partial class PortAuthenticator(CurrentSettings settings, TimePr
     public void Forget(string serverId) => _ticketless.TryRemove(serverId, out _);
 
     /// <summary>Returns the secret that admits a server's connections other than routes, until <see cref="RenewTickets"/>.</summary>
-    public Guid IssueTicket(string serverId) => _tickets.Issue(serverId);
+    public Guid IssueTicket(string holder) => _tickets.Issue(holder);
 
     /// <summary>Refuses the present tickets from now on, and soon ends the calls of the servers that are issued no new one.</summary>
     public void RenewTickets() => _ = EndLaterAsync(_tickets.Renew());
 
     /// <summary>Has the calls to a server's address end with that server's own. They carry replicas to it, and those of Orleans its requests too.</summary>
-    public LinkAddress Watch(string serverId, LinkAddress address) => address with { Opened = call => _tickets.NoteCallTo(serverId, call) };
+    public LinkAddress Watch(string holder, LinkAddress address) => address with { Opened = call => _tickets.NoteCallTo(holder, call) };
 
     /// <summary>Passes a caller of the route port on: as a route, or by the kind of call that its preamble names.</summary>
     public void Sort(ISocket caller, Action<ISocket> takeRoute, Action<PortUse, ISocket> take) => _ = ReceiveAsync(caller, async () =>

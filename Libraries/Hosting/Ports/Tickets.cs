@@ -12,7 +12,10 @@ namespace Bayou.Hosting.Ports;
 /// Issues a ticket to each server that has logged in, and remembers the calls that were admitted with it. When the tickets are renewed, a server that is
 /// issued a new one keeps its calls: Orleans notices no message that a closed connection has lost, so a request would wait for its timeout. Any thread.
 /// </summary>
-/// <remarks>A ticket is four bytes that stand for its holder, and twelve of their signature. So nothing is kept for a server that has gone.</remarks>
+/// <remarks>
+/// A ticket is four bytes that stand for its holder, and twelve of their signature. So nothing is kept for a server that has gone. A holder's name is
+/// <see cref="Gateway.Peers.Routes.RoutePeer.Holder"/>, not a bare id.
+/// </remarks>
 internal sealed class Tickets
 {
     private const int FewCalls = 16;
@@ -30,9 +33,9 @@ internal sealed class Tickets
     public Tickets() => _holderKey = SHA256.HashData(_key);
 
     /// <summary>Returns the ticket of a server whose login holds now. Its calls under earlier tickets go on.</summary>
-    public Guid Issue(string serverId)
+    public Guid Issue(string holderName)
     {
-        var holder = HolderOf(serverId);
+        var holder = HolderOf(holderName);
         lock (_gate)
         {
             foreach (var call in _calls.Where(call => call.Holder == holder))
@@ -80,9 +83,9 @@ internal sealed class Tickets
     }
 
     /// <summary>Remembers a call of this server to another one, which ends together with the calls of that server.</summary>
-    public void NoteCallTo(string serverId, ISocket call)
+    public void NoteCallTo(string holderName, ISocket call)
     {
-        var holder = HolderOf(serverId);
+        var holder = HolderOf(holderName);
         lock (_gate)
         {
             Remember(call, holder);
@@ -117,7 +120,7 @@ internal sealed class Tickets
         }
     }
 
-    private int HolderOf(string serverId) => BinaryPrimitives.ReadInt32LittleEndian(HMACSHA256.HashData(_holderKey, Encoding.UTF8.GetBytes(serverId)));
+    private int HolderOf(string holderName) => BinaryPrimitives.ReadInt32LittleEndian(HMACSHA256.HashData(_holderKey, Encoding.UTF8.GetBytes(holderName)));
 
     private Guid Sign(int holder)
     {

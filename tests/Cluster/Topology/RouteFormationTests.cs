@@ -165,11 +165,16 @@ public sealed class RouteFormationTests : IAsyncDisposable
         Assert.Matches(@"(?<!\*)KEPT", page);
     }
 
-    /// <summary>The port of the routes takes links only with the ticket that a route is told.</summary>
     private static Task<string> RecoverAsync(ClusterNode node) => Programs.RunAsync([ServerProgram.Path, "recover", "-dir", node.DataDirectory, "--confirm"]);
 
+    /// <summary>The port of the routes takes links only with the ticket that a route is told. Its greeting announces a proof, and has no secret.</summary>
     private static async Task AssertStrangerIsSentAwayAsync(int port)
     {
+        using var listener = new TcpClient();
+        await listener.ConnectAsync(IPAddress.Loopback, port);
+        using var greeting = new StreamReader(listener.GetStream());
+        Assert.Contains("\"proof\":\"\"", await greeting.ReadLineAsync().WaitAsync(Timeouts.Long), StringComparison.Ordinal);
+
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, port);
         await client.GetStream().WriteAsync((byte[])[.. "BYP\0"u8, .. Guid.NewGuid().ToByteArray()]);

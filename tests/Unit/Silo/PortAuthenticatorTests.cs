@@ -99,31 +99,38 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
             authenticator.Watch(server, new LinkAddress(_port.Endpoint)).ConnectAsync(SystemNetwork.Instance, PortUse.Link, Cancellation);
     }
 
-    [Fact]
-    public async Task RenewedTickets_EndTheCallsOfAGatewayToServersWithoutARoute()
+    [Theory]
+    [InlineData("retired")]
+    [InlineData("honest")]
+    public async Task RenewedTickets_EndTheCallsOfAGatewayToServersWithoutARoute(string retiredId)
     {
         var (time, streaming, addresses) = (new FakeTimeProvider(), new StreamingOptions(), new SiloAddresses());
         await using var links = new LinkedChannels(new LinkOptions { ClusterId = streaming.ClusterId, Name = "g" }, time, NullLogger<LinkedChannels>.Instance);
         IRouteInfoExtension gateway = new SiloFinder(streaming, links, addresses, NewPortAuthenticator(user: null, time));
         _port.Start(caller => _ = HoldAsync(caller));
-        using var honest = await OpenAsync("honest");
-        using var retired = await OpenAsync("retired");
+        var peer = new RoutePeer("honest", "honest", _port.Endpoint.Address) { Proof = "secret" };
+        Assert.True(gateway.IssuesTickets);
+        Assert.Null(Meet(peer with { Proof = "" }));
+        using var honest = await OpenAsync(peer);
+        using var retired = await OpenAsync(peer with { ServerId = retiredId, Proof = null });
 
         gateway.RenewTickets();
-        Assert.Null(gateway.IssueTicket("honest"));
+        Assert.Null(gateway.IssueTicket(peer.Holder));
         time.Advance(TimeSpan.FromSeconds(5));
         await honest.SendAllAsync(Welcome);
         await Assert.ThrowsAnyAsync<Exception>(async () => await retired.SendAllAsync(Welcome));
 
-        Task<ISocket> OpenAsync(string server)
+        Task<ISocket> OpenAsync(RoutePeer server) => Meet(server)!.ConnectAsync(SystemNetwork.Instance, PortUse.Gateway, Cancellation);
+
+        LinkAddress? Meet(RoutePeer server)
         {
-            gateway.OnPeer(new RoutePeer(server, server, _port.Endpoint.Address), JsonSerializer.SerializeToElement(new Dictionary<string, object>
+            gateway.OnPeer(server, JsonSerializer.SerializeToElement(new Dictionary<string, object>
             {
                 [PeerDescription.ClusterKey] = streaming.ClusterId,
-                [PeerDescription.NodeKey] = server,
+                [PeerDescription.NodeKey] = server.ServerId,
                 [PeerDescription.GatewayPortKey] = _port.Endpoint.Port,
             }));
-            return addresses.Find(server)!.ConnectAsync(SystemNetwork.Instance, PortUse.Gateway, Cancellation);
+            return addresses.Find(server.ServerId);
         }
     }
 

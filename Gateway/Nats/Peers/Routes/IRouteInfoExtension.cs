@@ -11,8 +11,12 @@ namespace Bayou.Gateway.Peers.Routes;
 /// <remarks>Calls come one at a time and in order. They must neither block nor throw.</remarks>
 public interface IRouteInfoExtension
 {
+    /// <summary>Whether this server has tickets, and so exchanges a <see cref="RoutePeer.Proof"/> with the others.</summary>
+    bool IssuesTickets => false;
+
     /// <summary>Returns a secret for a server that has logged in, which is added to the description in an INFO after the first. Null for none.</summary>
-    string? IssueTicket(string serverId) => null;
+    /// <param name="holder">That server's <see cref="RoutePeer.Holder"/>.</param>
+    string? IssueTicket(string holder) => null;
 
     /// <summary>Ends all tickets, since a login under which one may have been issued is no longer valid.</summary>
     void RenewTickets()
@@ -40,4 +44,16 @@ public sealed record RoutePeer(string ServerId, string ServerName, IPAddress? Ad
 
     /// <summary>The version of nats-server that the peer names in its INFO; null if that is no version.</summary>
     public Version? NatsVersion { get; init; }
+
+    /// <summary>Whether the peer has announced a proof, and not told it yet. Until then it is issued no ticket, and is not to be called.</summary>
+    public bool OwesProof => Proof is "";
+
+    /// <summary>The name under which the peer holds tickets and calls; a secret. Any caller can name another server's id, but not its proof.</summary>
+    public string Holder => Proof is null ? ServerId : $"{ServerId} {Proof}";
+
+    /// <summary>A secret that the peer tells only this server, after each login the same one. Null for a release that has none.</summary>
+    internal string? Proof { get; init; }
+
+    /// <summary>The peer's name, without its secret.</summary>
+    public override string ToString() => ServerName;
 }

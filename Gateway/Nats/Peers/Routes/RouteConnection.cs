@@ -70,8 +70,12 @@ public sealed class RouteConnection : Peer
 
     internal override bool NeedsShortAcks => !IsForeign && Remote is { OffersLongAcks: false };
 
-    internal RoutePeer Identity =>
-        new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort(), NatsVersion = NatsVersion };
+    internal RoutePeer Identity => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address)
+    {
+        RoutePort = FindRoutePort(),
+        NatsVersion = NatsVersion,
+        Proof = Remote?.Proof,
+    };
 
     private Version? NatsVersion => Version.TryParse(Remote?.Version.Split('-')[0], out var version) ? version : null;
 

@@ -17,6 +17,9 @@ internal sealed record RouteInfo
     public const string StreamingIdKey = "cluster";
 
     /// <inheritdoc cref="StreamingIdKey"/>
+    public const string ProofKey = "proof";
+
+    /// <inheritdoc cref="StreamingIdKey"/>
     public const string StartedKey = "started";
 
     // The generated reader sets a text that the JSON lacks to null, whatever its initial value is.
@@ -120,10 +123,11 @@ internal sealed record RouteInfo
 
     /// <summary>The cluster id of a Bayou server's streaming side; null for any other server, and for one that does not say.</summary>
     [JsonIgnore]
-    public string? StreamingId =>
-        Bayou is { ValueKind: JsonValueKind.Object } own && own.TryGetProperty(StreamingIdKey, out var id) && id.ValueKind == JsonValueKind.String
-            ? id.GetString()
-            : null;
+    public string? StreamingId => FindText(StreamingIdKey);
+
+    /// <summary>See <see cref="RoutePeer.Proof"/>; empty in the first INFO, which any caller can read.</summary>
+    [JsonIgnore]
+    public string? Proof => FindText(ProofKey);
 
     public byte[] ToLine() => [.. "INFO "u8, .. JsonSerializer.SerializeToUtf8Bytes(this, RouteJson.Default.RouteInfo), .. " \r\n"u8];
 
@@ -145,4 +149,9 @@ internal sealed record RouteInfo
             return ProtocolError.BadArguments;
         }
     }
+
+    private string? FindText(string key) =>
+        Bayou is { ValueKind: JsonValueKind.Object } own && own.TryGetProperty(key, out var text) && text.ValueKind == JsonValueKind.String
+            ? text.GetString()
+            : null;
 }

@@ -8,6 +8,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Peers.Routes;
@@ -36,6 +37,9 @@ public sealed partial class RouteMesh : IClusterName
     private readonly TimeProvider _time;
     private readonly ILogger<RouteMesh> _logger;
     private readonly RouteTable _table;
+
+    /// <summary>Makes this server's <see cref="RoutePeer.Proof"/> for each other one; null if it has no tickets.</summary>
+    private readonly byte[]? _proofKey;
     private readonly Dictionary<string, TaskCompletionSource> _awaitedLosses = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, string> _unreachable = new(StringComparer.Ordinal);
     private volatile ClusterOptions _options;
@@ -64,6 +68,7 @@ public sealed partial class RouteMesh : IClusterName
         _interest = interest;
         _clientUrls = clientUrls;
         _extension = extension;
+        _proofKey = extension is { IssuesTickets: true } ? Chance.SecretBytes(HMACSHA256.HashSizeInBytes) : null;
         _time = time;
         _streamingId = streamingId;
         _turn = turn;
@@ -274,7 +279,7 @@ public sealed partial class RouteMesh : IClusterName
         {
             foreach (var route in _table.Routes.Where(static route => !route.IsShutOut))
             {
-                route.Send(Describe(_extension?.IssueTicket(route.Remote!.ServerId)).ToLine());
+                route.Send(Describe(route, IssueTicket(route)).ToLine());
             }
         }
     }
@@ -575,9 +580,9 @@ public sealed partial class RouteMesh : IClusterName
         route.IsServed = ServesForeignServers && route.IsForeign;
 
         // The hubs of this server may have changed since its greeting.
-        if (route.IsBayou && _extension?.IssueTicket(route.Remote!.ServerId) is var ticket && (ticket is not null || _interest.HasLeaves))
+        if (route.IsBayou && IssueTicket(route) is var ticket && (ticket is not null || _proofKey is not null || _interest.HasLeaves))
         {
-            route.Send(Describe(ticket).ToLine());
+            route.Send(Describe(route, ticket).ToLine());
         }
 
         _interest.Join(route);
@@ -586,6 +591,10 @@ public sealed partial class RouteMesh : IClusterName
             _extension?.OnPeer(route.Identity, description);
         }
     }
+
+    /// <summary>Called under the lock, so that no renewal comes between the check of the route and its ticket.</summary>
+    private string? IssueTicket(RouteConnection route) =>
+        route is { IsShutOut: false, Identity: { OwesProof: false } peer } ? _extension?.IssueTicket(peer.Holder) : null;
 
     /// <summary>Closes a replaced connection once nothing more arrives over it.</summary>
     private async Task DrainAsync(RouteConnection replaced)
@@ -623,7 +632,9 @@ public sealed partial class RouteMesh : IClusterName
     private void Introduce(RouteConnection route, RouteInfo info, RouteConnection[] known)
     {
         var ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString();
-        var line = (info with { Ip = ip, AuthRequired = info.AuthRequired && IsKnown(route, _options) }).ToLine();
+
+        // The description may have secrets that were told to this server only.
+        var line = (info with { Ip = ip, AuthRequired = info.AuthRequired && IsKnown(route, _options), Bayou = null }).ToLine();
         foreach (var other in known)
         {
             other.Send(line);
@@ -682,6 +693,11 @@ public sealed partial class RouteMesh : IClusterName
             (before, route.Remote) = (route.Remote, now);
             if (route.IsRegistered && info.Bayou is { } description)
             {
+                if (before?.Proof is "" && IssueTicket(route) is { } ticket)
+                {
+                    route.Send(Describe(route, ticket).ToLine());
+                }
+
                 _extension?.OnPeer(route.Identity, description);
             }
         }
@@ -719,7 +735,8 @@ public sealed partial class RouteMesh : IClusterName
         return ProtocolError.None;
     }
 
-    private RouteInfo Describe(string? ticket = null) => new()
+    /// <summary>This server's INFO: for any caller, or with the secrets for one that has logged in.</summary>
+    private RouteInfo Describe(RouteConnection? loggedIn = null, string? ticket = null) => new()
     {
         ServerId = _identity.Id,
         ServerName = _identity.Name,
@@ -745,10 +762,10 @@ public sealed partial class RouteMesh : IClusterName
         GatewayUrl = _gateway.Options.SuperCluster.IsUsed ? _addresses.FindSuperClusterAddress().ToString() : null,
         Hubs = Hubs,
         OffersLongAcks = _interest.OffersLongAcks,
-        Bayou = DescribeBayou(ticket),
+        Bayou = DescribeBayou(loggedIn, ticket),
     };
 
-    private JsonElement DescribeBayou(string? ticket)
+    private JsonElement DescribeBayou(RouteConnection? loggedIn, string? ticket)
     {
         var description = _extension?.Describe() ?? [];
         description["version"] = ServerIdentity.BayouVersion;
@@ -756,6 +773,12 @@ public sealed partial class RouteMesh : IClusterName
         if (ticket is not null)
         {
             description[TicketKey] = ticket;
+        }
+
+        if (_proofKey is not null)
+        {
+            description[RouteInfo.ProofKey] =
+                loggedIn is null ? "" : Convert.ToHexStringLower(HMACSHA256.HashData(_proofKey, Encoding.UTF8.GetBytes(loggedIn.Remote!.ServerId)));
         }
 
         if (_streamingId is not null)

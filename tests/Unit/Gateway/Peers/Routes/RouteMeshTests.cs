@@ -158,6 +158,88 @@ public sealed class RouteMeshTests
         Assert.Empty(mesh.Routes);
     }
 
+    /// <summary>Calls outlast a renewal if their holder is issued a new ticket.</summary>
+    [Theory]
+    [InlineData(null)]
+    [InlineData("guessed")]
+    public void CallerWithTheOldPassword_AndTheIdOfAnotherServer_DoesNotHoldItsTickets(string? proof)
+    {
+        _extension.IssuesTickets = true;
+        var mesh = NewMesh(Switching with { OtherPassword = "old" });
+        var (stranger, honest) = (LogIn("old", proof), LogIn("old", "secret"));
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        Assert.Equal(honest, LogIn("p", "secret"));
+        Assert.NotEqual(honest, stranger);
+
+        string LogIn(string password, string? told)
+        {
+            _extension.Holders.Clear();
+            using var caller = new FakeRoute(_router);
+            caller.Route.Login = new RouteConnect { User = "u", Password = password };
+            mesh.OnInfo(caller.Route, told is null ? FakeRoute.Info("A") : Proving("A", ""));
+            if (told is not null)
+            {
+                mesh.OnInfo(caller.Route, Proving("A", told));
+            }
+
+            mesh.OnClosed(caller.Route);
+            return Assert.Single(_extension.Holders);
+        }
+    }
+
+    [Fact]
+    public void Proof_IsToldAfterTheLogin_AndStaysTheSameForOneServerOnly()
+    {
+        _extension.IssuesTickets = true;
+        var mesh = NewMesh(Switching with { OtherPassword = "old" });
+        Assert.Equal("", ProofIn(System.Text.Encoding.UTF8.GetString(mesh.Greet(new FakeRoute(_router).Route))));
+        var first = ToldTo("A");
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        Assert.Equal(first, ToldTo("A"));
+        Assert.NotEqual(first, ToldTo("B"));
+
+        string? ToldTo(string id)
+        {
+            using var caller = new FakeRoute(_router);
+            caller.Route.Login = new RouteConnect { User = "u", Password = "p" };
+            mesh.OnInfo(caller.Route, Proving(id, ""));
+            mesh.OnClosed(caller.Route);
+            return ProofIn(Assert.Single(caller.TakeLines()));
+        }
+
+        static string? ProofIn(string line) => JsonElement.Parse(line["INFO ".Length..]).GetProperty("bayou").GetProperty("proof").GetString();
+    }
+
+    [Fact]
+    public void ProofThatComesAfterTheLastRound_GetsNoTicketForTheOldPassword()
+    {
+        _extension.IssuesTickets = true;
+        var mesh = NewMesh(Switching with { OtherPassword = "old" });
+        using var retired = new FakeRoute(_router);
+        retired.Route.Login = new RouteConnect { User = "u", Password = "old" };
+        mesh.OnInfo(retired.Route, Proving("A", ""));
+        mesh.Follow(mesh.Options with { OtherPassword = null });
+
+        mesh.OnInfo(retired.Route, Proving("A", "late"));
+
+        Assert.Empty(_extension.Holders);
+    }
+
+    [Fact]
+    public void FirstPassword_PassesOnNoSecretOfAnotherServer()
+    {
+        var mesh = NewMesh();
+        var (honest, stranger) = (Meet(mesh, "A"), Meet(mesh, "B"));
+        mesh.OnInfo(honest.Route, FakeRoute.Info("A") with { Bayou = JsonElement.Parse("""{"node":"A","ticket":"secret"}""") });
+
+        mesh.Follow(Switching);
+
+        var introduction = Assert.Single(stranger.TakeLines(), static line => line.Contains("\"server_id\":\"A\"", StringComparison.Ordinal));
+        Assert.DoesNotContain("secret", introduction, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void FirstRoundsOfAChangeOfPassword_KeepTheTicket()
     {
@@ -492,6 +574,9 @@ public sealed class RouteMeshTests
         return route;
     }
 
+    private static RouteInfo Proving(string id, string proof) =>
+        FakeRoute.Info(id) with { Bayou = JsonElement.Parse($$"""{"node":"{{id}}","proof":"{{proof}}"}""") };
+
     private static string ServerId(RouteMesh mesh)
     {
         var greeting = System.Text.Encoding.UTF8.GetString(mesh.Greet(new FakeRoute(new SubjectRouter()).Route));
@@ -576,7 +661,15 @@ public sealed class RouteMeshTests
 
         public string? Ticket { get; private set; }
 
-        public string? IssueTicket(string serverId) => Ticket;
+        public bool IssuesTickets { get; set; }
+
+        public List<string> Holders { get; } = [];
+
+        public string? IssueTicket(string holder)
+        {
+            Holders.Add(holder);
+            return Ticket;
+        }
 
         public void RenewTickets() => Ticket = "renewed";
 
