@@ -35,7 +35,7 @@ public sealed class PeerCertificateTests(TestCertificates certificates) : IClass
         await using var called = await StartAsync(OptionsOf(kind, dials ? otherTls : tls, port, dials: false), isOwn: !dials);
         await using var caller = await StartAsync(OptionsOf(kind, dials ? tls : otherTls, port, dials: true), isOwn: dials);
         var server = dials ? caller : called;
-        await UntilAsync(async () => await FindConnectionAsync(server, kind, dials) is not null);
+        await Eventually.HoldsAsync(async () => await FindConnectionAsync(server, kind, dials) is not null);
         var connection = await FindConnectionAsync(server, kind, dials);
 
         var options = server.Services.GetRequiredService<CurrentSettings>().Options;
@@ -47,7 +47,7 @@ public sealed class PeerCertificateTests(TestCertificates certificates) : IClass
 
         Trust(change == "authority" ? next : certificates);
         Reload(server, change == "pin" ? WithTls(options, tls with { PinnedKeys = [KeyOf("node")] }) : options);
-        await UntilAsync(async () => await FindConnectionAsync(server, kind, dials) is null);
+        await Eventually.HoldsAsync(async () => await FindConnectionAsync(server, kind, dials) is null);
         Assert.Equal(kind == "route" ? renewals + 1 : 0, _tickets.RenewalCount);
     }
 
@@ -57,11 +57,11 @@ public sealed class PeerCertificateTests(TestCertificates certificates) : IClass
         var (tls, port) = (Keys("node") with { Mode = ClusterTlsMode.Prefer }, FreePort.Find());
         await using var server = await StartAsync(OptionsOf("route", tls, port, dials: false), isOwn: true);
         await using var plain = await StartAsync(OptionsOf("route", tls: null, port, dials: true), isOwn: false);
-        await UntilAsync(async () => await Monitoring.CountRoutesAsync(server) == 1);
+        await Eventually.HoldsAsync(async () => await Monitoring.CountRoutesAsync(server) == 1);
 
         Reload(server, WithTls(server.Services.GetRequiredService<CurrentSettings>().Options, tls with { Mode = ClusterTlsMode.Require }));
         Assert.Equal(1, _tickets.RenewalCount);
-        await UntilAsync(async () => await Monitoring.CountRoutesAsync(server) == 0);
+        await Eventually.HoldsAsync(async () => await Monitoring.CountRoutesAsync(server) == 0);
     }
 
     private static GatewayOptions OptionsOf(string kind, TlsOptions? tls, int port, bool dials)
@@ -114,16 +114,6 @@ public sealed class PeerCertificateTests(TestCertificates certificates) : IClass
             _ => page["inbound_gateways"]?["east"]?.AsArray().FirstOrDefault()?["connection"]?["cid"],
         };
         return found?.ToJsonString();
-    }
-
-    /// <summary>Only a page tells which connections there are.</summary>
-    private static async Task UntilAsync(Func<Task<bool>> isReached)
-    {
-        using var timeout = new CancellationTokenSource(Timeouts.Long);
-        while (!await isReached())
-        {
-            await Task.Delay(20, timeout.Token);
-        }
     }
 
     private Task<GatewayServer> StartAsync(GatewayOptions options, bool isOwn) =>

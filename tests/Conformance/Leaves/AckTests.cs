@@ -161,7 +161,8 @@ public sealed class AckTests(TwoDomains domains) : Sites, IClassFixture<TwoDomai
         await AwaitEarlierAcksAsync(far, job);
 
         Assert.Equal((0, 1), (await CountPendingAsync(near, "JOBS"), await CountPendingAsync(far, "JOBS")));
-        await Site.UntilAsync(async () => (await centre.AskJetStreamAsync("STREAM.INFO.TRIPS")).GetProperty("state").GetProperty("messages").GetInt32() == 2);
+        await Eventually.HoldsAsync(
+            async () => (await centre.AskJetStreamAsync("STREAM.INFO.TRIPS")).GetProperty("state").GetProperty("messages").GetInt32() == 2);
 
         // The ack of a site's own client still counts after a restart.
         await shops[1].KillAsync();

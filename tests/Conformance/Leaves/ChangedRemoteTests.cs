@@ -24,7 +24,7 @@ public sealed class ChangedRemoteTests
         await using var centre = await NatsConnection.ConnectAsync(hub.Port);
         centre.Subscribe("sales");
         var till = new InternalPublishers(leaf.Services.GetRequiredService<AccountTable>().Global.Router);
-        await Site.UntilAsync(() => Task.FromResult(till.Reaches("sales")));
+        await Eventually.HoldsAsync(() => Task.FromResult(till.Reaches("sales")));
         var (reload, options) = (leaf.Services.GetRequiredService<GatewayReload>(), leaf.Services.GetRequiredService<CurrentSettings>().Options);
         var forwarding = options with { Leaves = options.Leaves with { Remotes = [remote with { Forward = new() { Subjects = ["sales"] } }] } };
 

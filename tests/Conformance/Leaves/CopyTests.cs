@@ -121,6 +121,6 @@ public sealed class CopyTests : Sites
     private static Task<JsonElement> CreateAsync(NatsConnection owner, string stream, string settings) =>
         Site.AskAsync(owner, $"$JS.API.STREAM.CREATE.{stream}", $$"""{"name":"{{stream}}",{{settings}} }""");
 
-    private static Task UntilAsync(NatsConnection owner, string stream, string figure, int count) => Site.UntilAsync(async () =>
+    private static Task UntilAsync(NatsConnection owner, string stream, string figure, int count) => Eventually.HoldsAsync(async () =>
         (await Site.AskAsync(owner, $"$JS.API.STREAM.INFO.{stream}")).GetProperty("state").GetProperty(figure).GetInt32() == count);
 }

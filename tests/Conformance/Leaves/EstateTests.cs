@@ -46,7 +46,7 @@ public sealed class Estate : Sites
                 {{Accounts("")}}
                 """));
         await Shop.WaitForLeavesAsync(2);
-        await Site.UntilAsync(async () => (await Hub.LeavesAsync("acc=ASKS")).Length == 1 && (await Kiosk.LeavesAsync("acc=ASKS")).Length == 1);
+        await Eventually.HoldsAsync(async () => (await Hub.LeavesAsync("acc=ASKS")).Length == 1 && (await Kiosk.LeavesAsync("acc=ASKS")).Length == 1);
 
         // Each region dials the other, and the answer to a request takes the other connection.
         var (atHub, atEdge) = (await Hub.ConnectAsync("SYS"), await Edge.ConnectAsync("SYS"));
@@ -173,7 +173,7 @@ public sealed class EstateTests(Estate estate) : IClassFixture<Estate>
 
         foreach (var (owner, reader) in owners.Zip(readers))
         {
-            await Site.UntilAsync(async () => (await StateAsync(owner)).GetProperty("messages").GetInt32() == 3);
+            await Eventually.HoldsAsync(async () => (await StateAsync(owner)).GetProperty("messages").GetInt32() == 3);
             var subjects = (await StateAsync(owner)).GetProperty("subjects").EnumerateObject().Select(static one => $"{one.Name} {one.Value}");
             Assert.Equal(["sales.harbour.feed 2", "sales.harbour.till 1"], subjects.Order(StringComparer.Ordinal));
             Assert.False((await owner.AskJetStreamAsync("STREAM.MSG.GET.SALES", """{"seq":2}""")).GetProperty("message").TryGetProperty("hdrs", out _));

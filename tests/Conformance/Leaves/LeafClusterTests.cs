@@ -40,7 +40,7 @@ public sealed class LeafClusterTests : Sites
                 await Site.SettleAsync(centre, client);
             }
 
-            await Site.UntilAsync(async () => (await hub.LeavesAsync("subs=1"))
+            await Eventually.HoldsAsync(async () => (await hub.LeavesAsync("subs=1"))
                 .Count(static leaf => leaf.ToString().Contains("$JS.shop.API.$KV", StringComparison.Ordinal)) == 1);
             await StoreAsync(centre, "prices", stored);
             stored += Count;
@@ -81,7 +81,7 @@ public sealed class LeafClusterTests : Sites
         async Task StoreFromAsync(NatsConnection till, int before)
         {
             await Site.AskAsync(till, "$JS.centre.API.STREAM.INFO.S");
-            await Site.UntilAsync(async () => (await Task.WhenAll(shop.Select(static site => site.LeavesAsync("subs=1"))))
+            await Eventually.HoldsAsync(async () => (await Task.WhenAll(shop.Select(static site => site.LeavesAsync("subs=1"))))
                 .All(static leaves => leaves is [var hub] && hub.ToString().Contains("\"sales\"", StringComparison.Ordinal)));
             await Site.SettleAsync(reader, till);
             await StoreAsync(till, "sales", before);

@@ -102,7 +102,7 @@ public sealed class LineTests : Sites
                 model.Replace(victim, await sites[victim].ConnectAsync());
 
                 // A leaf may come back to an address that its hub has told it.
-                await Task.WhenAll(lines.Select(line => Site.UntilAsync(async () => (await line.Key.LeavesAsync())
+                await Task.WhenAll(lines.Select(line => Eventually.HoldsAsync(async () => (await line.Key.LeavesAsync())
                     .Select(static leaf => leaf.GetProperty("port").GetInt32())
                     .Intersect([line.Value.Port, .. sites.Select(static site => site.LeafPort)]).Any())));
                 model.Change();

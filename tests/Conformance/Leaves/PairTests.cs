@@ -185,7 +185,7 @@ public sealed class PairTests(Pairs pairs) : IClassFixture<Pairs>
         Assert.Equal((1, isUp ? "centre" : "shop"), (stored.GetProperty("seq").GetInt32(), stored.GetProperty("domain").GetString()));
         Assert.Equal(($"{_name}.a", "one"), (delivery.Subject, delivery.Text));
         Assert.False(confirmed.IsNoResponders);
-        await Site.UntilAsync(async () => (await far.AskJetStreamAsync($"CONSUMER.INFO.{_name}.c")).GetProperty("num_ack_pending").GetInt32() == 0);
+        await Eventually.HoldsAsync(async () => (await far.AskJetStreamAsync($"CONSUMER.INFO.{_name}.c")).GetProperty("num_ack_pending").GetInt32() == 0);
         await Assert.ThrowsAsync<InvalidOperationException>(() => near.AskJetStreamAsync($"STREAM.INFO.{_name}"));
     }
 

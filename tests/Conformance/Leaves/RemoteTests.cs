@@ -22,7 +22,7 @@ public sealed class RemoteTests : Sites
         var id = (await leaf.LeavesAsync())[0].GetProperty("id").GetInt32();
 
         await leaf.ReloadAsync(Remotes(first, second));
-        await Site.UntilAsync(async () => (await leaf.PageAsync("leafz")).TryGetProperty("disconnected", out _));
+        await Eventually.HoldsAsync(async () => (await leaf.PageAsync("leafz")).TryGetProperty("disconnected", out _));
         await second.StartAsync($"leafnodes {{ {second.Listen} }}");
         await leaf.WaitForLeavesAsync(2);
         Assert.Equal(id, (await leaf.LeavesAsync())[0].GetProperty("id").GetInt32());
@@ -189,7 +189,7 @@ public sealed class RemoteTests : Sites
             site.StartAsync($"leafnodes {{ {site.Listen}, remotes: [ {{ url: {next.Url()} }} ] }}")));
 
         await await Task.WhenAny(ring.Select(static site => site.Process.WaitForLogAsync("Loop detected")));
-        await Site.UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
             (await Task.WhenAll(ring.Select(static site => site.LeavesAsync()))).Sum(static leaves => leaves.Length) < 2 * ring.Length);
     }
 
@@ -206,7 +206,7 @@ public sealed class RemoteTests : Sites
 
         await high.Process.WaitForLogAsync("Loop detected");
         JsonElement[] left = [];
-        await Site.UntilAsync(async () => (left = await high.LeavesAsync()).Length == 1);
+        await Eventually.HoldsAsync(async () => (left = await high.LeavesAsync()).Length == 1);
         Assert.True(left[0].GetProperty("is_spoke").GetBoolean());
         await Site.SettleAsync(below, above);
 
@@ -233,7 +233,7 @@ public sealed class RemoteTests : Sites
             client.Publish($"to.site{1 - index}", "x"u8);
         }
 
-        await Site.UntilAsync(async () => HasLoop() || (await CountAsync("IN") is [> 0, > 0] && await CountAsync("$FORWARD") is [0, 0]));
+        await Eventually.HoldsAsync(async () => HasLoop() || (await CountAsync("IN") is [> 0, > 0] && await CountAsync("$FORWARD") is [0, 0]));
         Assert.False(HasLoop());
         Assert.All(await CountAsync("IN"), static count => Assert.Equal(1, count));
 

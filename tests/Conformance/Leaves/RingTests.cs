@@ -16,7 +16,8 @@ public sealed class RingTests : Sites
 
         await Task.WhenAll(shop[0].StartAsync(Configure(shop[0], shop, regions)), shop[1].StartAsync(Configure(shop[1], shop, [regions[1], regions[0]])));
 
-        await Site.UntilAsync(async () => (await Task.WhenAll(regions.Select(static region => region.LeavesAsync()))).Any(static leaves => leaves.Length == 2));
+        await Eventually.HoldsAsync(
+            async () => (await Task.WhenAll(regions.Select(static region => region.LeavesAsync()))).Any(static leaves => leaves.Length == 2));
         await Task.WhenAll(shop.Select(static site => site.WaitForLeavesAsync(1)));
         Assert.All(await ExchangeAsync([.. regions, .. shop]), static heard => Assert.Equal("0123", heard));
     }
@@ -29,7 +30,7 @@ public sealed class RingTests : Sites
         await Task.WhenAll(regions.Select(static region => region.WaitForLeavesAsync(1)));
         var (till, neighbour) = (await shop[0].ConnectAsync(), await shop[1].ConnectAsync());
         await Site.AskAsync(till, "$JS.API.STREAM.CREATE.S", """{"name":"S","subjects":["sales"]}""");
-        await Site.UntilAsync(async () => (await regions[1].LeavesAsync("subs=1"))[0].ToString().Contains("sales", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(async () => (await regions[1].LeavesAsync("subs=1"))[0].ToString().Contains("sales", StringComparison.Ordinal));
 
         var heard = await ExchangeAsync([.. regions, .. shop]);
         await till.RequestAsync("sales", []);

@@ -89,17 +89,7 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
     public async Task<JsonElement[]> LeavesAsync(string query = "") =>
         (await PageAsync($"leafz?{query}")).GetProperty("leafs") is { ValueKind: JsonValueKind.Array } leaves ? [.. leaves.EnumerateArray()] : [];
 
-    public Task WaitForLeavesAsync(int count) => UntilAsync(async () => (await LeavesAsync()).Length == count);
-
-    /// <summary>Asks until a condition holds, for those of which no client is told.</summary>
-    public static async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        using var timeout = new CancellationTokenSource(Timeouts.Long / 2);
-        while (!await holds())
-        {
-            await Task.Delay(Pause, timeout.Token);
-        }
-    }
+    public Task WaitForLeavesAsync(int count) => Eventually.HoldsAsync(async () => (await LeavesAsync()).Length == count);
 
     /// <summary>
     /// Waits until the server of <paramref name="publisher"/> knows the earlier subscriptions of <paramref name="subscriber"/>, and that has the earlier
@@ -110,7 +100,7 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
         for (var round = 0; round < 2; round++)
         {
             var mark = subscriber.Subscribe("mark." + UniqueName.Next("m"));
-            await UntilAsync(async () =>
+            await Eventually.HoldsAsync(async () =>
             {
                 publisher.Publish(mark.Subject, []);
                 return await mark.NextOrNullAsync(Pause) is not null;
@@ -123,7 +113,7 @@ public sealed class Site(char kind, string name) : IAsyncDisposable
     public static async Task<JsonElement> AskAsync(NatsConnection client, string subject, string body = "")
     {
         JsonElement answer = default;
-        await UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
         {
             try
             {

@@ -94,7 +94,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         await _west.AcceptAsync($$"""INFO {"gateway_cmd":1,"gateway":"north","gateway_urls":[null,"","127.0.0.1:{{north.Port}}"]}""" + "\r\n");
 
         Assert.Equal(!ignoresDiscovered, MeshOf(server).Clusters.Any(static cluster => cluster.Name == "north"));
-        await Site.UntilAsync(() => Task.FromResult(north.IsDialed != ignoresDiscovered));
+        await Eventually.HoldsAsync(() => Task.FromResult(north.IsDialed != ignoresDiscovered));
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         var line = await north.DialAsync(PortOf(server));
         Assert.Contains("\"gateway\":\"west\"", await line.RoundTripAsync(), StringComparison.Ordinal);
 
-        await Site.UntilAsync(async () => (await line.RoundTripAsync()).Contains("\"gateway\":\"west\"", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(async () => (await line.RoundTripAsync()).Contains("\"gateway\":\"west\"", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         responder.Publish("re.1", "x"u8);
         Assert.Equal($"RMSG A {way}re.1 1\r\nx\r\n", await outbound.ReadUntilAsync("x\r\n"));
         var router = server.Services.GetRequiredService<AccountTable>().Find("A")!.Router;
-        await Site.UntilAsync(() => Task.FromResult(!new InternalPublishers(router).Reaches("re.1")));
+        await Eventually.HoldsAsync(() => Task.FromResult(!new InternalPublishers(router).Reaches("re.1")));
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
 
         Assert.Matches($@"^_GR_\.{NameHash.Of("east")[..6]}\.\w{{6}}\.re\.1$", way);
         Assert.Equal("MSG re.1 1 1\r\nx\r\n", await client.RoundTripAsync());
-        await Site.UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
             await client.RoundTripAsync("PUB ask re.3 0\r\n\r\n") + await outbound.RoundTripAsync() == "RMSG $G ask re.3 0\r\n\r\n");
     }
 
@@ -249,7 +249,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         var nearest = (await requester.RequestAsync("work", [])).Text;
         (nearest == "west" ? toWest : toNorth).BytesPerSecond = 0;
         var (silence, answers) = (Stopwatch.StartNew(), requester.Subscribe("answers"));
-        await Site.UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
         {
             requester.Publish("work", [], answers.Subject);
             return await answers.NextOrNullAsync(Timeouts.Silence / 4) is not null;
@@ -362,7 +362,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         }
 
         Assert.DoesNotContain(_log.Errors, static error => error.Contains("failed", StringComparison.OrdinalIgnoreCase));
-        await Site.UntilAsync(() => Task.FromResult(MeshOf(server).Clusters is [{ InboundCount: 0, IsInReach: false }]));
+        await Eventually.HoldsAsync(() => Task.FromResult(MeshOf(server).Clusters is [{ InboundCount: 0, IsInReach: false }]));
         var outbound = await west.AcceptAsync("RS+ $G last\r\n");
         await client.RoundTripAsync("PUB last 0\r\n\r\n");
         Assert.Equal("RMSG $G last 0\r\n\r\n", await outbound.RoundTripAsync());
@@ -378,7 +378,8 @@ public sealed class ClusterLineTests : IAsyncLifetime
 
     private static SuperClusterMesh MeshOf(GatewayServer server) => server.Services.GetRequiredService<SuperClusterMesh>();
 
-    private static Task ReachAsync(GatewayServer server, string cluster) => Site.UntilAsync(() => Task.FromResult(MeshOf(server).Find(cluster) is not null));
+    private static Task ReachAsync(GatewayServer server, string cluster) =>
+        Eventually.HoldsAsync(() => Task.FromResult(MeshOf(server).Find(cluster) is not null));
 
     private static async Task<RawClient> ClientAsync(GatewayServer server)
     {

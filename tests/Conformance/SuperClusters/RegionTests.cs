@@ -74,7 +74,7 @@ public sealed class RegionTests
         await using var client = await NatsConnection.ConnectAsync(regions["east", 0].Port);
 
         var checkedCount = 0;
-        await Site.UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
         {
             var (name, begun) = (UniqueName.Next("s"), Stopwatch.GetTimestamp());
             await Site.AskAsync(client, $"$JS.API.STREAM.CREATE.{name}", $$$"""{"name":"{{{name}}}","placement":{"cluster":"west"}}""");

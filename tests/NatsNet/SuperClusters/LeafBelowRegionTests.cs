@@ -39,7 +39,7 @@ public sealed class LeafBelowRegionTests
             """, Token);
         await using var leaf = await ServerProcess.StartAsync(launch);
         await using var shop = new RegionClient(leaf);
-        await UntilAsync(() => shop.SucceedsAsync("$JS.hub.API.STREAM.INFO.jobs", ""));
+        await Eventually.HoldsAsync(() => shop.SucceedsAsync("$JS.hub.API.STREAM.INFO.jobs", ""));
 
         var far = new NatsJSContext(shop.Nats, new NatsJSOpts(shop.Nats.Opts, domain: "hub"));
         var worker = await far.CreateOrUpdateConsumerAsync("jobs", new ConsumerConfig("worker"), Token);

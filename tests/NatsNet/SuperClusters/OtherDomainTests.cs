@@ -26,11 +26,11 @@ public sealed class OtherDomainTests
         plan = isNatsServer ? plan with { Settings = plan.Settings.Replace("streaming { cluster_id: other }", "", StringComparison.Ordinal) } : plan;
         await using var regions = await Regions.StartAsync(Plan("east", jetStream: "domain: shop"), Plan("west", jetStream: "domain: shop"), plan);
         await using RegionClient east = new(regions["east", 0]), west = new(regions["west", 0]), other = new(regions["other", 0]);
-        await UntilAsync(() => other.SucceedsAsync("$JS.API.STREAM.CREATE.theirs", """{"name":"theirs","subjects":["theirs.>"]}"""));
+        await Eventually.HoldsAsync(() => other.SucceedsAsync("$JS.API.STREAM.CREATE.theirs", """{"name":"theirs","subjects":["theirs.>"]}"""));
         await west.CreateAsync(Stream("ours"));
 
-        await UntilAsync(() => east.SucceedsAsync("theirs.a", "x"));
-        await UntilAsync(() => other.SucceedsAsync("ours.a", "x"));
+        await Eventually.HoldsAsync(() => east.SucceedsAsync("theirs.a", "x"));
+        await Eventually.HoldsAsync(() => other.SucceedsAsync("ours.a", "x"));
         Assert.Equal((2ul, 2ul), ((await west.PublishAsync("theirs.a")).Seq, (await east.PublishAsync("ours.a")).Seq));
         Assert.Equal(["ours"], await east.Js.ListStreamNamesAsync(cancellationToken: Token).ToListAsync(Token));
         Assert.Equal(["theirs"], await other.Js.ListStreamNamesAsync(cancellationToken: Token).ToListAsync(Token));

@@ -52,15 +52,6 @@ internal sealed class RegionClient : IAsyncDisposable
     public static StreamConfig Stream(string name, string? cluster = null) =>
         new(name, [$"{name}.>"]) { Placement = cluster is null ? null : new() { Cluster = cluster } };
 
-    public static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await condition())
-        {
-            await Task.Delay(50, deadline.Token);
-        }
-    }
-
     public async Task<JsonElement> AskAsync(string subject, string body = "") => JsonElement.Parse(
         (await Nats.RequestAsync<string, string>(subject, body, replyOpts: new() { Timeout = Timeouts.Long }, cancellationToken: Token)).Data!);
 
@@ -88,7 +79,7 @@ internal sealed class RegionClient : IAsyncDisposable
         for (var round = 0; round < 2; round++)
         {
             await using var mark = await Nats.SubscribeCoreAsync<string>(UniqueName.Inbox(), cancellationToken: Token);
-            await UntilAsync(async () =>
+            await Eventually.HoldsAsync(async () =>
             {
                 await other.Nats.PublishAsync(mark.Subject, "mark", cancellationToken: Token);
                 return mark.Msgs.TryRead(out _);
@@ -109,7 +100,7 @@ internal sealed class RegionClient : IAsyncDisposable
         return ack;
     }
 
-    public Task ReachAsync(string stream, long messages) => UntilAsync(async () => (await InfoAsync(stream)).State.Messages == messages);
+    public Task ReachAsync(string stream, long messages) => Eventually.HoldsAsync(async () => (await InfoAsync(stream)).State.Messages == messages);
 
     public ValueTask DisposeAsync() => Nats.DisposeAsync();
 }

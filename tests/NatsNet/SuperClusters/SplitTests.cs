@@ -60,7 +60,7 @@ public sealed class SplitTests
         Assert.Equal(10059, await again.ErrorOfAsync("$JS.API.STREAM.INFO.far"));
 
         regions["west", 0] = await regions["west", 0].StartAgainAsync();
-        await UntilAsync(async () => await again.ErrorOfAsync("$JS.API.STREAM.INFO.far") == 0);
+        await Eventually.HoldsAsync(async () => await again.ErrorOfAsync("$JS.API.STREAM.INFO.far") == 0);
         await again.PublishAsync("far.b");
         await again.ReachAsync("copy", 2);
     }
@@ -91,7 +91,7 @@ public sealed class SplitTests
         await regions["east", 0].WaitForLogAsync("stream APP/wide in cluster east and stream APP/other in cluster west have subjects in common");
 
         await using RegionClient east = new(regions["east", 0]), north = new(regions["north", 0]);
-        await UntilAsync(async () => await north.Js.ListStreamNamesAsync(cancellationToken: Token).CountAsync(Token) == 3);
+        await Eventually.HoldsAsync(async () => await north.Js.ListStreamNamesAsync(cancellationToken: Token).CountAsync(Token) == 3);
         foreach (var (client, stream) in new[] { (east, "wide"), (west, "other"), (north, "wide") })
         {
             await client.PublishAsync("twin.a");
@@ -136,10 +136,10 @@ public sealed class SplitTests
         const int Count = 100;
         await using var regions = await Regions.StartAsync(Plan("east", size: 3), Plan("west", size: 3));
         await using RegionClient one = new(regions["east", 0]), two = new(regions["east", 1]), three = new(regions["east", 2]);
-        await UntilAsync(() => one.SucceedsAsync(
+        await Eventually.HoldsAsync(() => one.SucceedsAsync(
             "$JS.API.STREAM.CREATE.far", """{"name":"far","subjects":["far.>"],"num_replicas":3,"placement":{"cluster":"west"}}"""));
-        await UntilAsync(() => two.SucceedsAsync("$JS.API.STREAM.CREATE.copy", """{"name":"copy","num_replicas":3,"mirror":{"name":"far"}}"""));
-        await UntilAsync(() => three.SucceedsAsync(
+        await Eventually.HoldsAsync(() => two.SucceedsAsync("$JS.API.STREAM.CREATE.copy", """{"name":"copy","num_replicas":3,"mirror":{"name":"far"}}"""));
+        await Eventually.HoldsAsync(() => three.SucceedsAsync(
             "$JS.API.CONSUMER.CREATE.far.c", """{"stream_name":"far","config":{"durable_name":"c","ack_policy":"explicit","ack_wait":2000000000}}"""));
         var consumer = await three.Js.GetConsumerAsync("far", "c", Token);
         var got = new ConcurrentDictionary<int, bool>();
@@ -154,11 +154,11 @@ public sealed class SplitTests
                 await regions["west", leader[^1] - '0'].KillAsync();
             }
 
-            await UntilAsync(() => TryPublishAsync(number % 2 == 0 ? one : two, number));
+            await Eventually.HoldsAsync(() => TryPublishAsync(number % 2 == 0 ? one : two, number));
         }
 
-        await UntilAsync(() => Task.FromResult(got.Count == Count));
-        await UntilAsync(async () => (await one.Js.GetConsumerAsync("far", "c", Token)).Info.AckFloor.StreamSeq == Count);
+        await Eventually.HoldsAsync(() => Task.FromResult(got.Count == Count));
+        await Eventually.HoldsAsync(async () => (await one.Js.GetConsumerAsync("far", "c", Token)).Info.AckFloor.StreamSeq == Count);
         await done.CancelAsync();
         await consuming;
         Assert.Equal(Count, (await three.InfoAsync("far")).State.Messages);

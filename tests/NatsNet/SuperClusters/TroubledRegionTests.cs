@@ -65,17 +65,17 @@ public sealed class TroubledRegionTests
         await using var regions = await Regions.StartAsync(Plan("east", size: 3), Plan("west"));
         await regions["east", 2].KillAsync();
         await using RegionClient east = new(regions["east", 0]), west = new(regions["west", 0]);
-        await UntilAsync(() => east.SucceedsAsync("$JS.API.STREAM.NAMES", ""));
+        await Eventually.HoldsAsync(() => east.SucceedsAsync("$JS.API.STREAM.NAMES", ""));
 
         // The west may have been connected to the killed server. Each change waits up to 3.5 seconds for the east, and a client's library only 5.
         await east.BeKnownToAsync(west);
-        await UntilAsync(async () => await west.ErrorOfAsync("$JS.API.STREAM.CREATE.far", """{"name":"far","subjects":["far.>"]}""") == 0);
+        await Eventually.HoldsAsync(async () => await west.ErrorOfAsync("$JS.API.STREAM.CREATE.far", """{"name":"far","subjects":["far.>"]}""") == 0);
 
-        await UntilAsync(() => east.SucceedsAsync("$JS.API.STREAM.INFO.far", ""));
+        await Eventually.HoldsAsync(() => east.SucceedsAsync("$JS.API.STREAM.INFO.far", ""));
         await regions["east", 0].WaitForLogAsync("The list of the streams of cluster west cannot be stored");
         Assert.Equal(1, (await east.AskAsync("far.a", "x")).GetProperty("seq").GetInt32());
         Assert.Equal(0, await west.ErrorOfAsync("$JS.API.STREAM.DELETE.far"));
-        await UntilAsync(async () => (await east.AskAsync("$JS.API.STREAM.NAMES")) is var names
+        await Eventually.HoldsAsync(async () => (await east.AskAsync("$JS.API.STREAM.NAMES")) is var names
             && !names.TryGetProperty("error", out _) && names.GetProperty("total").GetInt32() == 0);
     }
 
@@ -84,10 +84,10 @@ public sealed class TroubledRegionTests
     {
         await using var regions = await Regions.StartAsync(Plan("east"), Plan("west", size: 2));
         await using RegionClient east = new(regions["east", 0]), west = new(regions["west", 0]);
-        await UntilAsync(() => west.SucceedsAsync("$JS.API.STREAM.CREATE.far", """{"name":"far","num_replicas":2}"""));
+        await Eventually.HoldsAsync(() => west.SucceedsAsync("$JS.API.STREAM.CREATE.far", """{"name":"far","num_replicas":2}"""));
         await using var end = await west.Nats.SubscribeCoreAsync<string>("end", cancellationToken: Token);
         await regions["west", 1].KillAsync();
-        await UntilAsync(async () =>
+        await Eventually.HoldsAsync(async () =>
         {
             await east.Nats.PublishAsync("end", "early", cancellationToken: Token);
             return end.Msgs.TryRead(out _);

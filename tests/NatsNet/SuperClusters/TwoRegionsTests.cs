@@ -122,7 +122,7 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
         await _east.BeKnownToAsync(_west);
         Assert.Equal(0, await _west.ErrorOfAsync($"$JS.API.STREAM.CREATE.{_name}", $$"""{"name":"{{_name}}"}"""));
         Assert.Equal(0, await _west.ErrorOfAsync(_name, new Random(1).GetHexString(10_000)));
-        await UntilAsync(() => _east.SucceedsAsync($"$JS.API.STREAM.INFO.{_name}", ""));
+        await Eventually.HoldsAsync(() => _east.SucceedsAsync($"$JS.API.STREAM.INFO.{_name}", ""));
         await using var observer = await _west.Nats.SubscribeCoreAsync<string>($"$JS.SNAPSHOT.ACK.{_name}.>", cancellationToken: Token);
         await _west.Nats.PingAsync(Token);
 
@@ -179,8 +179,8 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
         await _east.CreateAsync(new StreamConfig { Name = _name + "copy", Mirror = new StreamSource { Name = $"KV_{_name}" } });
         await bucket.PutAsync("key", "two", cancellationToken: Token);
         await _east.ReachAsync(_name + "copy", 1);
-        await UntilAsync(async () => await ReadAsync() == _name + "copy");
-        await UntilAsync(async () => (await far.GetEntryAsync<string>("key", cancellationToken: Token)).Value == "two");
+        await Eventually.HoldsAsync(async () => await ReadAsync() == _name + "copy");
+        await Eventually.HoldsAsync(async () => (await far.GetEntryAsync<string>("key", cancellationToken: Token)).Value == "two");
         Assert.Equal(["east", "west"], (await _east.InfoAsync($"KV_{_name}")).Alternates!.Select(static one => one.Cluster));
 
         await _east.CreateAsync(new StreamConfig { Name = _name + "all", Sources = [new StreamSource { Name = _name + "jobs" }] });
@@ -213,7 +213,7 @@ public sealed class TwoRegionsTests(TwoRegions fixture) : IClassFixture<TwoRegio
 
         // Alone, this region would take two thousand of these.
         var count = 0;
-        await UntilAsync(async () => ++count > 0 && await east.ErrorOfAsync("b.x", "x") != 0);
+        await Eventually.HoldsAsync(async () => ++count > 0 && await east.ErrorOfAsync("b.x", "x") != 0);
         Assert.InRange(count, 1, 500);
     }
 

@@ -1,4 +1,4 @@
-using Bayou.ProcessTests.Takeover;
+using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
 
@@ -38,7 +38,7 @@ public sealed class ServerLimitTests : IAsyncDisposable
         await client.CreateAsync("RING", "\"max_bytes\":100000,");
 
         // The answer to a deletion does not wait for the replica to give its room back.
-        await Client.UntilAsync(async () => await PublishAsync(client, "RING") is [0]);
+        await Eventually.HoldsAsync(async () => await PublishAsync(client, "RING") is [0]);
         Assert.Equal([0, 0, 0, 0, InsufficientResources], await PublishAsync(client, "RING", "RING", "RING", "RING", "B"));
     }
 

@@ -83,13 +83,4 @@ internal static class Client
         client.Unsubscribe(inbox);
         return answer is { IsNoResponders: false } ? JsonElement.Parse(answer.Payload) : null;
     }
-
-    public static async Task UntilAsync(Func<Task<bool>> isSo)
-    {
-        using var limit = new CancellationTokenSource(Timeouts.Long);
-        while (!await isSo())
-        {
-            await Task.Delay(50, limit.Token);
-        }
-    }
 }

@@ -37,7 +37,7 @@ public sealed class ClusterTests : IAsyncDisposable
         var pipes = Sites.Select(static (site, place) => site.FileOf($"ON{place}", "msgs/sched.db")).ToList();
         await Programs.RunAsync(["mkfifo", .. pipes]);
         var held = await Task.WhenAll(Sites.Select(site => _fleet.KeepAsync(Task.FromResult(site.BeginBayou()))));
-        await Client.UntilAsync(() => Task.FromResult(Sites.Any(static site => File.Exists(Path.Combine(site.Store, "import.partial", "IDENT.b")))));
+        await Eventually.HoldsAsync(() => Task.FromResult(Sites.Any(static site => File.Exists(Path.Combine(site.Store, "import.partial", "IDENT.b")))));
         await Task.WhenAll(held.Select(static server => server.KillAsync()));
         Assert.All(Sites, static site => Assert.Empty(Directory.GetFiles(site.Store, "IDENT.*")));
 
@@ -46,7 +46,7 @@ public sealed class ClusterTests : IAsyncDisposable
         await using var later = await NatsConnection.ConnectAsync(Sites[0].Port);
         for (var server = 0; server < Sites.Length; server++)
         {
-            await Client.UntilAsync(async () => (await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}"))?.TryGetProperty("state", out _) == true);
+            await Eventually.HoldsAsync(async () => (await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}"))?.TryGetProperty("state", out _) == true);
             Assert.Equal(1, (await later.StateOfAsync($"ON{server}")).Number("messages"));
         }
 
@@ -86,7 +86,7 @@ public sealed class ClusterTests : IAsyncDisposable
         await using var later = await NatsConnection.ConnectAsync(lenders[0].Port);
         for (var server = 0; server < Sites.Length; server++)
         {
-            await Client.UntilAsync(async () => await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}") is { } info
+            await Eventually.HoldsAsync(async () => await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}") is { } info
                 && info.TryGetProperty("cluster", out var cluster) && cluster.TryGetProperty("leader", out var leader) && leader.ValueEquals($"n{server}")
                 && !cluster.TryGetProperty("replicas", out _));
             Assert.Equal(1, (await later.StateOfAsync($"ON{server}")).Number("messages"));
@@ -114,7 +114,7 @@ public sealed class ClusterTests : IAsyncDisposable
             await client.StoreAsync("GONE.a", "early");
             await nats[2].InterruptAsync();
             await DeleteAsync(client, "GONE");
-            await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.INFO.ORDERS"))?.TryGetProperty("state", out _) == true);
+            await Eventually.HoldsAsync(async () => (await client.TryAsync("$JS.API.STREAM.INFO.ORDERS"))?.TryGetProperty("state", out _) == true);
             Assert.Equal(2, (await client.StoreAsync("ORDERS.a", "late")).Number("seq"));
         }
 
@@ -152,7 +152,7 @@ public sealed class ClusterTests : IAsyncDisposable
         await using var client = await NatsConnection.ConnectAsync(site.Port);
         foreach (var request in RandomHistory.InfoRequests)
         {
-            await Client.UntilAsync(async () => await client.TryAsync(request) is { } info && info.TryGetProperty("cluster", out var cluster)
+            await Eventually.HoldsAsync(async () => await client.TryAsync(request) is { } info && info.TryGetProperty("cluster", out var cluster)
                 && cluster.TryGetProperty("leader", out _) && (CountCurrent(cluster) >= followers || request.Contains("SOLO", StringComparison.Ordinal)));
         }
 
@@ -162,7 +162,7 @@ public sealed class ClusterTests : IAsyncDisposable
             : replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean());
     }
 
-    private static Task DeleteAsync(NatsConnection client, string stream) => Client.UntilAsync(async () =>
+    private static Task DeleteAsync(NatsConnection client, string stream) => Eventually.HoldsAsync(async () =>
         await client.TryAsync($"$JS.API.STREAM.DELETE.{stream}") is { } answer
         && (!answer.TryGetProperty("error", out var error) || error.Number("code") == 404));
 
@@ -225,7 +225,7 @@ public sealed class ClusterTests : IAsyncDisposable
 
         // Only a cluster that knows all its servers makes a stream with three replicas.
         var probe = JsonSerializer.Serialize(new { name = "PROBE", num_replicas = 3 });
-        await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.PROBE", probe))?.TryGetProperty("error", out _) == false);
+        await Eventually.HoldsAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.PROBE", probe))?.TryGetProperty("error", out _) == false);
         await DeleteAsync(client, "PROBE");
         return servers;
     }

@@ -50,7 +50,7 @@ public sealed class HistoryTests
 
             await client.CreateConsumerAsync("KEYS", "latest", ""","ack_policy":"explicit","deliver_policy":"last_per_subject","filter_subject":"KEYS.*" """);
             await client.AnswerAsync(Assert.Single(await client.PullAsync("KEYS", "latest", 1)), "+ACK");
-            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 3);
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 3);
             await client.AskJetStreamAsync("STREAM.PURGE.ALL");
             await nats.InterruptAsync();
         }
@@ -63,7 +63,7 @@ public sealed class HistoryTests
             client.Publish("$JS.API.CONSUMER.MSG.NEXT.KEYS.latest", "2"u8, inbox.Subject);
             Assert.Equal(("KEYS.b", "KEYS.b"), ((await inbox.NextAsync()).Subject, (await inbox.NextAsync()).Subject));
             await client.StoreAsync("KEYS.c", "new");
-            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") > 0);
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") > 0);
             var copied = await client.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":4}""");
             Assert.Equal("KEYS.c", copied.GetProperty("message").GetProperty("subject").GetString());
         }
@@ -108,7 +108,7 @@ public sealed class HistoryTests
             await using var client = await NatsConnection.ConnectAsync(site.Port);
             await client.CreateStreamAsync("JOBS", ""","retention":"workqueue" """);
             await client.CreateStreamAsync("ALL", Copy + ""","max_msg_size":200""");
-            await Client.UntilAsync(async () => (await client.StateOfAsync("JOBS")).Number("consumer_count") == 1);
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("JOBS")).Number("consumer_count") == 1);
             await client.StoreAsync("JOBS.a", new string('x', 300));
             await client.StoreAsync("ALL.own", "first");
             await client.StoreAsync("ALL.own", "second");
@@ -121,8 +121,8 @@ public sealed class HistoryTests
         await using var bayou = await site.StartBayouAsync();
         await using var later = await NatsConnection.ConnectAsync(site.Port);
         await later.AskJetStreamAsync("STREAM.UPDATE.ALL", $$"""{"name":"ALL","subjects":["ALL.>"]{{Copy}} }""");
-        await Client.UntilAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") == 2);
-        await Client.UntilAsync(async () => (await later.StateOfAsync("JOBS")).Number("messages") == 0);
+        await Eventually.HoldsAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") == 2);
+        await Eventually.HoldsAsync(async () => (await later.StateOfAsync("JOBS")).Number("messages") == 0);
     }
 
     /// <summary>The second message is older than the last one of the stream that copies it, so a position by time would pass over it.</summary>
@@ -139,7 +139,7 @@ public sealed class HistoryTests
             await client.CreateStreamAsync("S");
             await client.CreateStreamAsync("ALL", Copy + ""","max_bytes":450""");
             await client.StoreAsync("S.copied", "small");
-            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 1);
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 1);
             await client.StoreAsync("ALL.own", new string('x', 200));
             await client.StoreAsync("S.waiting", new string('x', 200));
             await client.StoreAsync("ALL.own", "small");
@@ -153,7 +153,7 @@ public sealed class HistoryTests
             await using var client = await NatsConnection.ConnectAsync(site.Port);
             await client.AskJetStreamAsync("STREAM.UPDATE.ALL", $$"""{"name":"ALL","subjects":["ALL.>"]{{Copy}} }""");
             await client.StoreAsync("S.new", "small");
-            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("last_seq") > 3);
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("last_seq") > 3);
             var copied = await client.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":4}""");
             Assert.Equal("S.waiting", copied.GetProperty("message").GetProperty("subject").GetString());
         }
@@ -178,7 +178,7 @@ public sealed class HistoryTests
                 await client.StoreAsync($"I.{key}", "old");
             }
 
-            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 4
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 4
                 && (await client.AskJetStreamAsync("CONSUMER.LIST.I")).GetProperty("consumers").EnumerateArray()
                     .All(static consumer => consumer.Number("num_ack_pending") == 0));
             await client.AskJetStreamAsync("STREAM.PURGE.ALL");
@@ -188,7 +188,7 @@ public sealed class HistoryTests
         await using var bayou = await site.StartBayouAsync();
         await using var later = await NatsConnection.ConnectAsync(site.Port);
         await later.StoreAsync("I.a", "new");
-        await Client.UntilAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") > 0);
+        await Eventually.HoldsAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") > 0);
         var copied = (await later.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":5}""")).GetProperty("message");
         Assert.Equal("new"u8.ToArray(), copied.GetProperty("data").GetBytesFromBase64());
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
 
@@ -34,7 +35,7 @@ internal sealed class Observation(NatsConnection client, string account)
             foreach (var copy in copies)
             {
                 var (request, body) = ($"$JS.API.STREAM.MSG.GET.{copy}", $$"""{"last_by_subj":"{{origin}}.{{token}}"}""");
-                await Client.UntilAsync(async () => (await client.TryAsync(request, body))?.TryGetProperty("message", out _) == true);
+                await Eventually.HoldsAsync(async () => (await client.TryAsync(request, body))?.TryGetProperty("message", out _) == true);
             }
         }
     }

@@ -45,7 +45,7 @@ public sealed class OperatorTests : IDisposable
         {
             // Only a cluster that knows all its servers makes a stream with a replica on each.
             var spare = $$"""{"name":"SPARE","num_replicas":{{count}} }""";
-            await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.SPARE", spare))?.TryGetProperty("error", out _) == false);
+            await Eventually.HoldsAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.SPARE", spare))?.TryGetProperty("error", out _) == false);
             await history.RunAsync(client, steps: 200);
             ofNats = await new Observation(client, "signed").OfStreamsAsync();
         }
@@ -55,7 +55,7 @@ public sealed class OperatorTests : IDisposable
         await using var later = await ConnectAsync(bayous[^1], _operator.Account);
         foreach (var request in RandomHistory.InfoRequests)
         {
-            await Client.UntilAsync(async () => (await later.TryAsync(request))?.TryGetProperty("error", out _) == false);
+            await Eventually.HoldsAsync(async () => (await later.TryAsync(request))?.TryGetProperty("error", out _) == false);
         }
 
         Assert.Equal(ofNats, await new Observation(later, "signed").OfStreamsAsync());
@@ -72,6 +72,6 @@ public sealed class OperatorTests : IDisposable
         var limits = new { subs = -1, data = -1, payload = -1, conn = -1, mem_storage = -1, disk_storage = 100 << 20, streams, consumer = -1 };
         var jwt = _operator.SignAccount(new { limits });
         await using var admin = await ConnectAsync(server, _system);
-        await Client.UntilAsync(async () => (await admin.TryAsync("$SYS.REQ.CLAIMS.UPDATE", jwt))?.TryGetProperty("error", out _) == false);
+        await Eventually.HoldsAsync(async () => (await admin.TryAsync("$SYS.REQ.CLAIMS.UPDATE", jwt))?.TryGetProperty("error", out _) == false);
     }
 }

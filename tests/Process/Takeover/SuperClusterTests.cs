@@ -84,7 +84,7 @@ public sealed class SuperClusterTests : IAsyncDisposable
         await _fleet.KeepAsync(_fleet.Sites[5].StartBayouAsync());
         await waiting.ReadyAsync();
         await using var client = await NatsConnection.ConnectAsync(waiting.Port);
-        await Client.UntilAsync(async () => await client.TryAsync("$JS.API.STREAM.INFO.apart") is { } info && info.TryGetProperty("state", out _));
+        await Eventually.HoldsAsync(async () => await client.TryAsync("$JS.API.STREAM.INFO.apart") is { } info && info.TryGetProperty("state", out _));
         Assert.Equal(2, (await client.StateOfAsync("apart")).Number("messages"));
     }
 
@@ -94,7 +94,7 @@ public sealed class SuperClusterTests : IAsyncDisposable
         {
             // A client of the other region asks.
             await using var client = await NatsConnection.ConnectAsync(sites[3 - (number * 2)].Port);
-            await Client.UntilAsync(async () => await client.TryAsync($"$JS.API.STREAM.INFO.{region}") is { } info
+            await Eventually.HoldsAsync(async () => await client.TryAsync($"$JS.API.STREAM.INFO.{region}") is { } info
                 && info.TryGetProperty("cluster", out var cluster) && cluster.TryGetProperty("replicas", out var replicas)
                 && replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean()) == 1);
             Assert.Equal(region, (await client.AskJetStreamAsync($"STREAM.INFO.{region}")).GetProperty("cluster").GetProperty("name").GetString());
@@ -111,12 +111,12 @@ public sealed class SuperClusterTests : IAsyncDisposable
         {
             await using var client = await NatsConnection.ConnectAsync(sites[number * 2].Port);
             var stream = $$"""{"name":"{{name}}","subjects":["{{name}}.>"],"num_replicas":2,"placement":{"cluster":"{{name}}"} }""";
-            await Client.UntilAsync(async () => (await client.TryAsync($"$JS.API.STREAM.CREATE.{name}", stream))?.TryGetProperty("error", out _) == false);
+            await Eventually.HoldsAsync(async () => (await client.TryAsync($"$JS.API.STREAM.CREATE.{name}", stream))?.TryGetProperty("error", out _) == false);
             await client.CreateConsumerAsync(name, "worker", ""","ack_policy":"explicit" """);
             await client.StoreAsync($"{name}.a", "first");
             await client.StoreAsync($"{name}.a", "second");
             await client.AnswerAsync(Assert.Single(await client.PullAsync(name, "worker", 1)), "+ACK");
-            await Client.UntilAsync(async () => (await client.AskJetStreamAsync($"CONSUMER.INFO.{name}.worker")).Number("num_ack_pending") == 0);
+            await Eventually.HoldsAsync(async () => (await client.AskJetStreamAsync($"CONSUMER.INFO.{name}.worker")).Number("num_ack_pending") == 0);
         }
 
         await Task.WhenAll(servers.Select(static server => server.InterruptAsync()));

@@ -196,7 +196,7 @@ public sealed class TakeoverTests
         await using (var held = site.BeginBayou())
         {
             await held.WaitForLogAsync("Found 1 streams");
-            await Client.UntilAsync(() => Task.FromResult(File.Exists(Path.Combine(site.Store, "import.partial", "IDENT.b"))));
+            await Eventually.HoldsAsync(() => Task.FromResult(File.Exists(Path.Combine(site.Store, "import.partial", "IDENT.b"))));
             using var http = new HttpClient { BaseAddress = held.Monitoring };
             Assert.Equal(["/livez", "/healthz?js-enabled-only=true"], await PassingAsync(http));
             http.DefaultRequestHeaders.Add("User-Agent", "kube-probe/1.31");

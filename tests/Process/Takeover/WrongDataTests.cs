@@ -137,7 +137,7 @@ public sealed class WrongDataTests
         site.Configure(more: fleet.Member(0, "here", ..));
         fleet.Sites[1].Configure(more: fleet.Member(1, "here", ..));
         var servers = await Task.WhenAll(fleet.Sites.Select(one => fleet.KeepAsync(one.StartBayouAsync())));
-        await Client.UntilAsync(() => Task.FromResult(checkpoints.All(static file => File.GetLastWriteTimeUtc(file.Key) > file.Value)));
+        await Eventually.HoldsAsync(() => Task.FromResult(checkpoints.All(static file => File.GetLastWriteTimeUtc(file.Key) > file.Value)));
         await servers[0].KillAsync();
 
         Array.ForEach(Directory.GetFiles(Path.Combine(site.Store, "wal")), File.Delete);
@@ -228,9 +228,9 @@ public sealed class WrongDataTests
     {
         await using var client = await NatsConnection.ConnectAsync(site.Port);
         var stream = $$"""{"name":"OWN","allow_msg_ttl":true,"num_replicas":{{replicas}} }""";
-        await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.OWN", stream))?.TryGetProperty("error", out _) == false);
+        await Eventually.HoldsAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.OWN", stream))?.TryGetProperty("error", out _) == false);
 
         // A publish in doubt gets no answer, and no test counts the messages.
-        await Client.UntilAsync(async () => (await client.TryAsync("OWN", "one coffee"))?.TryGetProperty("error", out _) == false);
+        await Eventually.HoldsAsync(async () => (await client.TryAsync("OWN", "one coffee"))?.TryGetProperty("error", out _) == false);
     }
 }
