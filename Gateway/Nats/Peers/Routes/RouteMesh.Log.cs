@@ -27,4 +27,8 @@ public sealed partial class RouteMesh
 
     [LoggerMessage(1207, LogLevel.Error, "Server \"{ServerId}\" cannot be dialed at \"{Url}\"")]
     private static partial void LogBadUrl(ILogger logger, string serverId, string? url);
+
+    [LoggerMessage(1209, LogLevel.Warning,
+        "Server \"{ServerName}\" has a gateway block, and this one has none, so its clients reach no other region. Give every server of the cluster the block")]
+    private static partial void LogNoGatewayBlock(ILogger logger, string serverName);
 }

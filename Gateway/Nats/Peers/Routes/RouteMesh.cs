@@ -46,6 +46,7 @@ public sealed partial class RouteMesh : IClusterName
     private volatile TlsHandshake? _tls;
     private bool _isLameDuck;
     private bool _namesItself;
+    private bool _hasWarnedOfRegions;
 
     internal RouteMesh(
         ReloadableSettings gateway,
@@ -539,6 +540,7 @@ public sealed partial class RouteMesh : IClusterName
             case RouteVerdict.Registered:
                 LogRegistered(_logger, route, info.ServerId);
                 LogInterestSent(_logger, route);
+                WarnOfRegions(info);
                 if (other is null)
                 {
                     Introduce(route, info, known);
@@ -564,6 +566,15 @@ public sealed partial class RouteMesh : IClusterName
             default:
                 LogDuplicate(_logger, route, info.ServerId);
                 return Drop(route, ClosedReason.DuplicateRoute);
+        }
+    }
+
+    /// <summary>Warns once if this server is the one of its cluster that has no part in the super-cluster.</summary>
+    private void WarnOfRegions(RouteInfo other)
+    {
+        if (other.GatewayUrl is { Length: > 0 } && !_gateway.Options.SuperCluster.IsUsed && !Interlocked.Exchange(ref _hasWarnedOfRegions, true))
+        {
+            LogNoGatewayBlock(_logger, other.ServerName);
         }
     }
 
