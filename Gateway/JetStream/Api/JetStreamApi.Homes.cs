@@ -57,10 +57,12 @@ internal sealed partial class JetStreamApi
     private static bool LacksServers(ApiReply? answer) =>
         ErrorCodeOf(answer) is var code && (code == ApiErrors.ClusterNoPeers.ErrorCode || code == ApiErrors.StreamReplicasNotSupported.ErrorCode);
 
-    private static int ErrorCodeOf(ApiReply? answer) =>
+    private static int ErrorCodeOf(ApiReply? answer) => ErrorIn(answer)?.ErrorCode ?? 0;
+
+    private static ApiError? ErrorIn(ApiReply? answer) =>
         answer is { Headers.IsEmpty: true, Body: var body } && ApiAnswer.IsRefusal(body) && ApiJson.TryRead<RemotePubAck>(body, out var refusal)
-            ? refusal.Error?.ErrorCode ?? 0
-            : 0;
+            ? refusal.Error
+            : null;
 
     /// <summary>
     /// Takes requests and acks from clusters that have another JetStream, or none. Each goes to one of this domain's clusters. The fence of a connection lets
@@ -167,16 +169,19 @@ internal sealed partial class JetStreamApi
             return cluster.Calls.Knows(named) ? await ForwardAsync(cluster, named, request, call) : await AskHomeAsync(cluster, request, call, replyTo);
         }
 
-        var own = await AskHomeAsync(cluster, request, call, replyTo);
-        foreach (var other in LacksServers(own) ? cluster.Calls.InReach.ToList() : [])
+        var best = await AskHomeAsync(cluster, request, call, replyTo);
+        foreach (var other in LacksServers(best) ? cluster.Calls.InReach.ToList() : [])
         {
             if (await ForwardAsync(cluster, other, request, call) is var answer && !LacksServers(answer))
             {
                 return answer;
             }
+
+            // A cluster that lacks only the zones has come closest.
+            best = ErrorIn(answer)?.Description == ApiErrors.ClusterNoZones.Description ? answer : best;
         }
 
-        return own;
+        return best;
     }
 
     private async Task<ApiReply?> AskHomeAsync(SuperCluster cluster, ApiSubject request, ApiCall call, string replyTo)

@@ -347,7 +347,7 @@ internal sealed partial class StreamRequests(
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
         StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + Explain(change.UnmetTags) },
-        StreamOutcome.NoZones => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + ", server tag not unique" },
+        StreamOutcome.NoZones => ApiErrors.ClusterNoZones,
         StreamOutcome.NoMove => ApiErrors.StreamMoveNotInProgress,
         StreamOutcome.Changed => ApiErrors.StreamUpdate("the stream has changed meanwhile, or moves to another cluster"),
         StreamOutcome.NoReplicaThere => ApiErrors.ClusterPeerNotMember,
