@@ -155,7 +155,8 @@ public sealed class ReloadTests(ReloadTests.Servers servers) : IClassFixture<Rel
     {
         var server = await servers.StartAsync(kind, "");
         var other = FreePort.Find();
-        await server.ReloadAsync("", $"Failed to reload server configuration: config reload not supported for Port: old={server.Port}, new={other}", other);
+        var key = kind == ServerKind.Oracle ? "Port" : "port";
+        await server.ReloadAsync("", $"Failed to reload server configuration: config reload not supported for {key}: old={server.Port}, new={other}", other);
     }
 
     [Theory]

@@ -18,7 +18,6 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     private const string Callout = "Gateway.Callout";
     private static readonly string[] UserNames =
         ["Gateway.User", "Gateway.WebSocket.User", "Gateway.Mqtt.User", "Gateway.Cluster.User", "Cluster.User", "Gateway.SuperCluster.User"];
-    private const string Gateway = "Gateway.";
     private const string ClientTls = "Gateway.Tls";
     private const string RoutePermissions = "Gateway.Cluster.Permissions";
 
@@ -57,7 +56,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             var reason = FindRestartReason(difference.Name, old, @new);
             if (reason is null && NameInLog(difference.Name) is null && !IsReloadableTls(difference.Name))
             {
-                return new ReloadPlan(null, [], Refuse(difference));
+                return new ReloadPlan(null, [], Refuse(difference, old, @new));
             }
 
             restartReason ??= reason;
@@ -150,10 +149,16 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     private static string Describe(OptionDifference difference) =>
         IsShown(difference) ? $"{NameInLog(difference.Name)} = {Format(difference.New)}" : NameInLog(difference.Name)!;
 
-    private static string Refuse(OptionDifference difference)
+    private static string Refuse(OptionDifference difference, ServerOptions old, ServerOptions @new)
     {
-        var name = difference.Name.StartsWith(Gateway, StringComparison.Ordinal) ? difference.Name[Gateway.Length..] : difference.Name;
-        var values = IsShown(difference) ? $": old={Format(difference.Old)}, new={Format(difference.New)}" : "";
+        var (name, isOwn) = difference switch
+        {
+            // No key of their own gives a server peers by its routes.
+            { Name: "Peers" } when old.Role != @new.Role => SettingKeys.Find(nameof(old.Role)),
+            { Name: "Peers", Old: PeerOptions { ByRoutes: true } } => ("jetstream: a member of a cluster cannot turn it off", false),
+            _ => SettingKeys.Find(difference.Name),
+        };
+        var values = isOwn && IsShown(difference) ? $": old={Format(difference.Old)}, new={Format(difference.New)}" : "";
         return $"config reload not supported for {name}{values}";
     }
 

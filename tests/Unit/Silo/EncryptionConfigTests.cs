@@ -48,6 +48,6 @@ public sealed class EncryptionConfigTests
     public void KeyThatChanges_TakesARestart_AndIsNotShown()
     {
         var refusal = ReloadPlan.Of(Options("streaming { encryption_key: old }"), Options("streaming { encryption_key: new }")).Refusal;
-        Assert.Equal("config reload not supported for Streaming.EncryptionKey", refusal);
+        Assert.Equal("config reload not supported for streaming.encryption_key", refusal);
     }
 }

@@ -54,20 +54,20 @@ public sealed class ReloadPlanTests
     }
 
     [Theory]
-    [InlineData("port: 5", "Port: old=4222, new=5")]
-    [InlineData("host: 127.0.0.1", "Host: old=0.0.0.0, new=127.0.0.1")]
-    [InlineData("server_name: x", "ServerName: old=, new=x")]
-    [InlineData("http_port: 5", "MonitoringPort: old=, new=5")]
-    [InlineData("max_closed_clients: 5", "MaxClosedClients: old=10000, new=5")]
-    [InlineData("cluster { port: 5, authorization { user: u, password: secret } }", "Cluster")]
-    [InlineData("streaming { cluster_id: x }", "Streaming.ClusterId: old=test-cluster, new=x")]
-    [InlineData("streaming { store: memory }", "Streaming.Store: old=File, new=Memory")]
-    [InlineData("streaming { store_limits { max_msgs: 5 } }", "Streaming.Limits.MaxMessages: old=1000000, new=5")]
-    [InlineData("streaming { store_limits { channels { a { max_msgs: 5 } } } }", "Streaming.ChannelLimits")]
-    [InlineData("streaming { sv: true }", "Streaming.Trace: old=false, new=true")]
-    [InlineData("streaming { cluster { node_id: a } }", "Peers")]
-    [InlineData("bayou { mirror { servers: [ 'nats://u:secret@h' ], channels: [ a ] } }", "Streaming.Mirror")]
-    [InlineData("bayou { replicas: 5 }", "Replicas: old=3, new=5")]
+    [InlineData("port: 5", "port: old=4222, new=5")]
+    [InlineData("host: 127.0.0.1", "host: old=0.0.0.0, new=127.0.0.1")]
+    [InlineData("server_name: x", "server_name: old=, new=x")]
+    [InlineData("http_port: 5", "http_port: old=, new=5")]
+    [InlineData("max_closed_clients: 5", "max_closed_clients: old=10000, new=5")]
+    [InlineData("cluster { port: 5, authorization { user: u, password: secret } }", "cluster")]
+    [InlineData("streaming { cluster_id: x }", "streaming.cluster_id: old=test-cluster, new=x")]
+    [InlineData("streaming { store: memory }", "streaming.store: old=File, new=Memory")]
+    [InlineData("streaming { store_limits { max_msgs: 5 } }", "streaming.store_limits.max_msgs: old=1000000, new=5")]
+    [InlineData("streaming { store_limits { channels { a { max_msgs: 5 } } } }", "streaming.store_limits.channels")]
+    [InlineData("streaming { sv: true }", "streaming.sv: old=false, new=true")]
+    [InlineData("streaming { cluster { node_id: a } }", "streaming.cluster")]
+    [InlineData("bayou { mirror { servers: [ 'nats://u:secret@h' ], channels: [ a ] } }", "bayou.mirror")]
+    [InlineData("bayou { replicas: 5 }", "bayou.replicas: old=3, new=5")]
     public void Change_TakesARestart_AndKeepsOutTheOthers(string text, string what)
     {
         var plan = Plan("", text + "\nmax_payload: 10");
@@ -100,14 +100,21 @@ public sealed class ReloadPlanTests
     [InlineData("", "jetstream { domain: d }", null)]
     [InlineData("jetstream: on", "", null)]
     [InlineData("cluster { port: 5 }", "cluster { port: 5 }, jetstream: on", null)]
-    [InlineData("cluster { port: 5 }, jetstream: on", "cluster { port: 5 }", "Peers")]
-    [InlineData("", "jetstream: on, port: 5", "Port: old=4222, new=5")]
-    [InlineData("jetstream { key: k }", "", "Streaming.EncryptionKey")]
+    [InlineData("cluster { port: 5 }, jetstream: on", "cluster { port: 5 }", "jetstream: a member of a cluster cannot turn it off")]
+    [InlineData("", "jetstream: on, port: 5", "port: old=4222, new=5")]
+    [InlineData("jetstream { key: k }", "", "streaming.encryption_key")]
     [InlineData("streaming { store: memory }", "streaming { store: memory }, jetstream: on", "jetstream: the restart would empty the memory store")]
     public void TurningJetStreamOnOrOff_RestartsTheServer_UnlessItsStoreWouldSuffer(string old, string @new, string? refusal)
     {
         var plan = Plan(old, @new);
         Assert.Equal(refusal is null ? (null, "jetstream") : ($"config reload not supported for {refusal}", null), (plan.Refusal, plan.RestartReason));
+    }
+
+    [Fact]
+    public void RoleThatLeavesTheCluster_IsNamed()
+    {
+        const string Member = "cluster { port: 5, routes: [ 'nats://h:6' ] }, jetstream: on";
+        Assert.Equal("config reload not supported for bayou.role", Plan(Member, Member + ", bayou { role: gateway }").Refusal);
     }
 
     [Fact]
@@ -138,7 +145,7 @@ public sealed class ReloadPlanTests
         var old = Loading.Options(Text);
         Assert.Same(old.Gateway.Callout, ReloadPlan.Of(old, Loading.Options("debug: true\n" + Text)).Options!.Gateway.Callout);
         Assert.Equal(["auth_callout auth_users"], Plan(Text, Text.Replace("[ auth ]", "[ auth, b ]", StringComparison.Ordinal)).Changes);
-        Assert.Equal("config reload not supported for Callout", Plan("authorization { user: auth, password: p }", Text).Refusal);
+        Assert.Equal("config reload not supported for authorization.auth_callout", Plan("authorization { user: auth, password: p }", Text).Refusal);
     }
 
     [Theory]
