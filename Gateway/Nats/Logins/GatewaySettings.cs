@@ -26,9 +26,11 @@ public sealed record GatewaySettings
         // Certificates name the servers of other clusters as they name those on routes: by the user, or by a configured host.
         var others = options.SuperCluster;
         var known = new ClusterOptions { User = others.User, Routes = [.. others.Clusters.SelectMany(static other => other.Urls)] };
-        SuperClusterTls = others is { IsUsed: true, Tls: { } tlss } ? new TlsHandshake(tlss with { VerifyClients = true }, known, options.Ocsp) : null;
+        SuperClusterTls = others is { IsUsed: true, Tls: { } tlss } ? OfRegions(tlss with { VerifyClients = true }) : null;
         _clusterTls = others.Clusters.Where(other => others.IsUsed && other.Tls is not null)
-            .ToDictionary(static other => other.Name, other => new TlsHandshake(other.Tls!, known, options.Ocsp), StringComparer.Ordinal);
+            .ToDictionary(static other => other.Name, other => OfRegions(other.Tls!), StringComparer.Ordinal);
+
+        TlsHandshake OfRegions(TlsOptions block) => new(block, known, options.Ocsp, isOfRegions: true);
     }
 
     /// <summary>The options. In operator mode, <see cref="Accounts"/> are the accounts that the operator has signed.</summary>

@@ -12,7 +12,8 @@ namespace Bayou.Gateway.Transports.Tls;
 /// <summary>Validates the certificates of peers, and explains why one is refused.</summary>
 /// <param name="options">The requirements for certificates.</param>
 /// <param name="cluster">The cluster, if the peers are its servers.</param>
-internal sealed class CertificateRules(TlsOptions options, ClusterOptions? cluster = null)
+/// <param name="isOfRegions">Whether that stands for the other clusters of the block <c>gateway</c>.</param>
+internal sealed class CertificateRules(TlsOptions options, ClusterOptions? cluster = null, bool isOfRegions = false)
 {
     private readonly HashSet<string> _pinned = new(options.PinnedKeys, StringComparer.OrdinalIgnoreCase);
 
@@ -46,8 +47,9 @@ internal sealed class CertificateRules(TlsOptions options, ClusterOptions? clust
 
         var isKnown = (options.ChecksKnownUrls && cluster.Routes.Any(route => given.MatchesHostname(route.Host, allowCommonName: false)))
             || (options.MapUsers && cluster.User is { } user && CertificateNames.TryRead(given) is { } names && names.Contain(user));
-        return isKnown ? null : $"the certificate {GoQuote.Quote(Encoding.UTF8.GetBytes(given.Subject))} is of no server that cluster "
-            + (options.ChecksKnownUrls ? "has in routes" : "has in authorization");
+        var (block, list) = isOfRegions ? ("gateway", "gateways") : ("cluster", "routes");
+        return isKnown ? null : $"the certificate {GoQuote.Quote(Encoding.UTF8.GetBytes(given.Subject))} is of no server that {block} has in "
+            + (options.ChecksKnownUrls ? list : "authorization");
     }
 
     /// <summary>Returns true to continue the handshake, or throws with the reason for the refusal.</summary>

@@ -27,7 +27,8 @@ public sealed class TlsHandshake
     /// <param name="options">The TLS settings.</param>
     /// <param name="cluster">The cluster, for handshakes between its servers.</param>
     /// <param name="ocsp">Which certificates get a stapled OCSP response.</param>
-    internal TlsHandshake(TlsOptions options, ClusterOptions? cluster, OcspMode ocsp = OcspMode.Never)
+    /// <param name="isOfRegions">Whether <paramref name="cluster"/> stands for the other clusters of the block <c>gateway</c>.</param>
+    internal TlsHandshake(TlsOptions options, ClusterOptions? cluster, OcspMode ocsp = OcspMode.Never, bool isOfRegions = false)
     {
         var certificates = TlsCertificates.Load(options);
         _roots = certificates.Roots;
@@ -35,7 +36,7 @@ public sealed class TlsHandshake
 
         // As in nats-server, servers that staple OCSP responses also check each other's revocation status.
         _options = cluster is not null && Stapled.Count > 0 ? options with { ChecksRevocation = true } : options;
-        _rules = new CertificateRules(options, cluster);
+        _rules = new CertificateRules(options, cluster, isOfRegions);
     }
 
     private TlsHandshake(TlsHandshake other, TlsOptions options) =>

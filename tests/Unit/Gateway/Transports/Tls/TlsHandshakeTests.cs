@@ -1,7 +1,10 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
 using Bayou.TestKit;
@@ -26,6 +29,30 @@ public sealed class TlsHandshakeTests : IDisposable
 
         Assert.Equal("CN=own", handshake.Certificate.Subject);
         Assert.False(network.Pending());
+    }
+
+    [Theory]
+    [InlineData(true, "is of no server that gateway has in gateways")]
+    [InlineData(false, "is of no server that gateway has in authorization")]
+    public void UnknownServerOfAnotherRegion_IsBlamedOnTheGatewayBlock(bool checksUrls, string cause)
+    {
+        using var certificates = new TestCertificates();
+        using var unknown = certificates.Load("elsewhere");
+        var tls = new TlsOptions
+        {
+            CertificateFile = certificates.CertificateFile("node"),
+            KeyFile = certificates.KeyFile("node"),
+            ChecksKnownUrls = checksUrls,
+            MapUsers = !checksUrls,
+        };
+        var regions = new SuperClusterOptions { Name = "east", Port = 0, User = "line", Tls = tls, Clusters = [new() { Name = "west", Tls = tls }] };
+        var settings = GatewaySettings.Of(new GatewayOptions { SuperCluster = regions }, TimeProvider.System);
+
+        AssertRefuses(settings.SuperClusterTls!.Accept().RemoteCertificateValidationCallback!);
+        AssertRefuses(settings.FindClusterTls("west")!.Call(host: null).RemoteCertificateValidationCallback!);
+
+        void AssertRefuses(RemoteCertificateValidationCallback check) => Assert.EndsWith(
+            cause, Assert.Throws<AuthenticationException>(() => check(this, unknown, chain: null, SslPolicyErrors.None)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
