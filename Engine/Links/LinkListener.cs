@@ -30,7 +30,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         _onRequest = onRequest;
         _time = time;
         _logger = logger;
-        _port = options.Listen is { } address ? PeerPort.Open("peers", address, options.Network, time, logger) : null;
+        _port = options.Listen is { } address ? PeerPort.Open("peers (bayou.peer_port)", address, options.Network, time, logger) : null;
     }
 
     /// <summary>The address with the port actually bound; null if the listener has no port of its own.</summary>

@@ -28,11 +28,13 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         TimeProvider time, ILogger<SiloPorts> logger)
     {
         _sockets = sockets;
-        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, network, time, logger), PortUse.Silo, authenticator);
-        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, network, time, logger), PortUse.Gateway, authenticator);
+        _silos = new Entrance(Open("silos (bayou.silo_port)", silos), PortUse.Silo, authenticator);
+        _gateways = new Entrance(Open("gateways (bayou.gateway_port)", gateways), PortUse.Gateway, authenticator);
 
         Silo = new IPEndPoint(advertised, _silos.Port ?? ReserveNumber(network));
         Gateway = new IPEndPoint(advertised, _gateways.Port ?? ReserveNumber(network));
+
+        PeerPort? Open(string callers, IPEndPoint? address) => address is null ? null : PeerPort.Open(callers, address, network, time, logger);
     }
 
     /// <summary>Orleans' name for this silo among silos.</summary>

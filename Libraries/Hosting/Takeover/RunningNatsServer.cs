@@ -48,7 +48,8 @@ internal static class RunningNatsServer
             catch (SocketException exception)
             {
                 throw new SourceException(
-                    $"Cannot listen on port {port.Number}: {exception.Message}. If nats-server is still running, stop it before its files are taken over.",
+                    $"Cannot listen on port {port.Number} ({port.Setting}): {exception.Message}. "
+                        + "If nats-server is still running, stop it before its files are taken over.",
                     exception);
             }
         }

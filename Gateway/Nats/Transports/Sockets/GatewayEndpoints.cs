@@ -58,6 +58,8 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     /// <summary>Whether clients connect to this server.</summary>
     public bool TakesClients { get; private init; } = true;
 
+    public bool IsMonitoringEncrypted { get; private init; }
+
     /// <summary>The endpoint for WebSocket clients.</summary>
     public IPEndPoint? WebSocket { get; private init; }
 
@@ -78,6 +80,7 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     {
         Leaves = options.Leaves.Port is { } leaves ? new IPEndPoint(options.Leaves.Host, leaves) : null,
         SuperCluster = options.SuperCluster.Port is { } lines ? new IPEndPoint(options.SuperCluster.Host, lines) : null,
+        IsMonitoringEncrypted = options.IsMonitoringEncrypted,
         TakesClients = !options.Uplink.IsUsed,
         WebSocket = options is { Uplink.IsUsed: false, WebSocket.Port: { } webSocket } ? new IPEndPoint(options.WebSocket.Host, webSocket) : null,
         Mqtt = options is { Uplink.IsUsed: false, Mqtt.Port: { } mqtt } ? new IPEndPoint(options.Mqtt.Host, mqtt) : null,

@@ -97,13 +97,13 @@ internal sealed class GatewayListeners(
         catch (Exception exception) when (exception is AddressInUseException or SocketException)
         {
             // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
-            var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
+            var failure = new IOException($"Cannot listen for {CallersOf(endpoint)} on {endpoint}: {exception.Message}", exception);
             foreach (var waited in new[] { _client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard, _leaves, _superCluster })
             {
                 waited.TrySetException(failure);
             }
 
-            throw;
+            throw failure;
         }
     }
 
@@ -139,6 +139,18 @@ internal sealed class GatewayListeners(
         : ReferenceEquals(endpoint, configured.Leaves) ? _leaves
         : ReferenceEquals(endpoint, configured.SuperCluster) ? _superCluster
         : null;
+
+    /// <summary>The callers of an endpoint, with the key that sets its port.</summary>
+    private string CallersOf(EndPoint endpoint) =>
+        ReferenceEquals(endpoint, configured.Client) ? "clients (port)"
+        : ReferenceEquals(endpoint, configured.WebSocket) ? "WebSockets (websocket.port)"
+        : ReferenceEquals(endpoint, configured.Mqtt) ? "MQTT (mqtt.port)"
+        : ReferenceEquals(endpoint, configured.Monitoring) ? $"monitoring ({(configured.IsMonitoringEncrypted ? "https_port" : "http_port")})"
+        : ReferenceEquals(endpoint, configured.Cluster) ? "routes (cluster.port)"
+        : ReferenceEquals(endpoint, configured.Dashboard) ? "the dashboard (bayou.dashboard)"
+        : ReferenceEquals(endpoint, configured.Leaves) ? "leaves (leafnodes.port)"
+        : ReferenceEquals(endpoint, configured.SuperCluster) ? "other clusters (gateway.port)"
+        : "the application";
 
     /// <summary>The name that nats-server's log uses for connections to this endpoint.</summary>
     private string KindOf(EndPoint endpoint) =>
