@@ -73,6 +73,13 @@ internal sealed partial class OptionsValidator
                 "the users of leafnodes.authorization let leaves in, in place of the operator: no leaf can log in with a JWT. Remove them");
         }
 
+        if (gateway.Operator.IsUsed && leaves.Account != AccountNames.Global)
+        {
+            report.AddWarning(
+                report.LocationOf("leafnodes.authorization.account"),
+                "leafnodes.authorization.account has no effect with operator: a leaf joins the account of its JWT");
+        }
+
         if (!gateway.JetStream.IsEnabled && leaves.Remotes.Any(static remote => remote.Forward is not null))
         {
             Add("leafnodes.remotes", "forward keeps its messages in a stream: enable jetstream");

@@ -37,6 +37,21 @@ public sealed class OperatorConfigTests : IDisposable
         LoadText($"{_operator.Configuration}\nleafnodes {{ port: 7422, {logins} }}").Warnings.Any(
             static warning => warning.Contains("in place of the operator", StringComparison.Ordinal)));
 
+    /// <summary>nats-server refuses a name that is no key. Released versions of Bayou start with it.</summary>
+    [Theory]
+    [InlineData("account: notankey", true)]
+    [InlineData("account: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA", true)]
+    [InlineData("timeout: 2", false)]
+    public void AccountOfLeavesBesideAnOperator_IsAWarning_AlsoInATest(string keys, bool isWarned)
+    {
+        const string Warning = "leafnodes.authorization.account has no effect";
+        var text = $"{_operator.Configuration}\nleafnodes {{ port: 7422, authorization {{ {keys} }} }}";
+        var (started, tested) = (LoadText(text), LoadText(text, "-t"));
+        Valid(started);
+        Assert.Equal(isWarned, started.Warnings.Any(static warning => warning.Contains(Warning, StringComparison.Ordinal)));
+        Assert.Equal((0, isWarned), (tested.ExitCode, tested.ErrorOutput.Contains(Warning, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Resolver_HasTheKeysOfNatsServer()
     {
