@@ -39,6 +39,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     private bool _isWriting;
     private bool _isFlushOwed;
     private bool _isClosed;
+    private bool _refusesMessages;
 
     // Owned by the current writer.
     private List<OutboundSlab> _writing = [];
@@ -98,7 +99,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         var length = encoder.Measure(message);
         lock (_gate)
         {
-            if (_isClosed || !encoder.TryTake())
+            if (_refusesMessages || !encoder.TryTake())
             {
                 return AppendResult.Refused;
             }
@@ -112,6 +113,15 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
             DeliveredMessageCount++;
             DeliveredBytes += message.Payload.Length + (encoder.WithHeaders ? message.Headers.Length : 0);
             return Commit(length);
+        }
+    }
+
+    /// <summary>Takes no more messages, also from a publisher that has found this receiver already. The pending bytes are still written.</summary>
+    public void RefuseMessages()
+    {
+        lock (_gate)
+        {
+            _refusesMessages = true;
         }
     }
 
@@ -261,7 +271,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
                 return;
             }
 
-            _isClosed = true;
+            _isClosed = _refusesMessages = true;
             foreach (var slab in _filled)
             {
                 ArrayPool<byte>.Shared.Return(slab.Buffer);

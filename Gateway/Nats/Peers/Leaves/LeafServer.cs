@@ -40,6 +40,8 @@ internal sealed partial class LeafServer(
         var kept = DropAllBut(remotes);
         foreach (var leaf in services.Registry.Open.Where(leaf => leaf.Remote is { } remote && !kept.Contains(remote)))
         {
+            // A publish reaches its outbox before its peers, so one that the new settings have stored finds this refusal.
+            leaf.Outbound.RefuseMessages();
             leaf.CloseAfterFlush(ClosedReason.ServerShutdown);
             leaf.Subscriptions.Clear();
         }
