@@ -22,6 +22,8 @@ public sealed class RecordingLog : ILoggerProvider, ILogger
     /// <summary>Waits for a line with this text.</summary>
     public async Task WaitForAsync(string text, LogLevel level = LogLevel.Warning)
     {
+        // One limit for the whole wait: a server that dials on goes on logging.
+        using var limit = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             var isLonger = Volatile.Read(ref _isLonger).Task;
@@ -30,7 +32,7 @@ public sealed class RecordingLog : ILoggerProvider, ILogger
                 return;
             }
 
-            await isLonger.WaitAsync(Timeouts.Long);
+            await isLonger.WaitAsync(limit.Token);
         }
     }
 

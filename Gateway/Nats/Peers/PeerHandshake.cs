@@ -17,6 +17,9 @@ internal class PeerHandshake(IConnectionTransport transport)
     /// <summary>The connection over which the lines go.</summary>
     public virtual IConnectionTransport Transport => transport;
 
+    /// <summary>Whether the other side has sent a byte.</summary>
+    public bool HasHeard { get; private set; }
+
     public static byte[] ErrorLine(string text) => Encoding.UTF8.GetBytes($"-ERR '{text}'\r\n");
 
     /// <summary>The text of another server's error, fit for a line of the log.</summary>
@@ -63,6 +66,7 @@ internal class PeerHandshake(IConnectionTransport transport)
         {
             var result = await input.ReadAsync(cancellation);
             var buffer = result.Buffer;
+            HasHeard |= !buffer.IsEmpty;
             if (buffer.PositionOf((byte)'\n') is { } end)
             {
                 var line = buffer.Slice(0, end).ToArray();

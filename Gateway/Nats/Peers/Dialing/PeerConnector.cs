@@ -15,13 +15,29 @@ namespace Bayou.Gateway.Peers.Dialing;
 /// </summary>
 internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, TimeProvider time)
 {
+    /// <summary>The likely causes if a server that this one has dialed refuses its certificate. That server does not say which it is.</summary>
+    public const string RefusalCause =
+        "it distrusts this server's certificate, or is a nats-server with ocsp, which demands a staple that Bayou cannot send when it dials";
+
+    /// <summary>OpenSSL's words for the alerts that refuse a certificate.</summary>
+    private static readonly string[] Refusals = ["alert bad certificate", "alert certificate", "alert unknown ca"];
+
     /// <summary>The reason for a failure of the network or of a time limit; null for any other.</summary>
     public static string? ReasonOf(Exception failure) => failure switch
     {
         OperationCanceledException => "no answer in time",
-        IOException or SocketException => failure.Message,
+        IOException or SocketException => TextOf(failure),
         _ => null,
     };
+
+    /// <summary>The message of a failure. If TLS has failed, only the innermost exception has the reason, which may be an alert of the other side.</summary>
+    public static string TextOf(Exception failure)
+    {
+        var text = failure.Message.EndsWith("see inner exception.", StringComparison.Ordinal) ? failure.GetBaseException().Message : failure.Message;
+        return text != failure.Message && Array.Exists(Refusals, alert => text.Contains(alert, StringComparison.Ordinal))
+            ? $"the other side has refused the connection: {RefusalCause} ({text})"
+            : text;
+    }
 
     /// <summary>All the addresses of a host; a name may stand for many servers.</summary>
     public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation)
@@ -76,7 +92,7 @@ internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, Ti
 
             return call.Finish();
         },
-        e => e is AuthenticationException or IOException ? $"TLS {kind.Name} handshake error: {e.Message}" : null,
+        e => e is AuthenticationException or IOException ? $"TLS {kind.Name} handshake error: {TextOf(e)}" : null,
         stopping);
 }
 

@@ -54,6 +54,13 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
             LogAbandoned(Peers.Logger, login, timeout.IsCancellationRequested ? ClosedReasons.Text(ClosedReason.AuthenticationTimeout) : e.Message);
+
+            // The upgrade to a WebSocket has shown that the caller trusts this server.
+            if (caller is { Tls: not null, IsWebSocket: false } && !handshake.HasHeard && !abandoned.IsCancellationRequested)
+            {
+                Peers.Distrust.Note("leafnode", caller.Transport.RemoteEndPoint);
+            }
+
             return;
         }
 

@@ -28,7 +28,7 @@ internal sealed class LeafConnector(LeafRemote remote, TimeSpan dialTimeout, Pee
         },
         static e => e switch
         {
-            AuthenticationException => $"TLS leafnode handshake error: {e.Message}",
+            AuthenticationException => $"TLS leafnode handshake error: {PeerConnector.TextOf(e)}",
             EndOfStreamException => "the other side closed the connection",
             InvalidDataException => e.Message,
             _ => null,

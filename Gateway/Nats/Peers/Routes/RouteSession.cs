@@ -58,6 +58,12 @@ internal sealed partial class RouteSession : IDisposable
             LogSlowConsumer(_services.Logger, Route, ClosedReasons.Text(reason));
         }
 
+        if (Route is { Tls: not null, Login: null, Remote: null, Rival: null }
+            && reason is ClosedReason.ClientClosed or ClosedReason.ReadError or ClosedReason.WriteError)
+        {
+            _services.Distrust.Note("route", Route.RemoteEndPoint, Route.IsSolicited);
+        }
+
         LogClosed(_services.Logger, Route, ClosedReasons.Text(reason));
         Mesh.OnClosed(Route);
         await Route.EndAsync(writing, _services.Options.WriteDeadline, _services.Time);

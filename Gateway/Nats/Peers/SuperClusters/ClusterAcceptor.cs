@@ -44,6 +44,11 @@ internal sealed partial class ClusterAcceptor(ClusterServices services) : Connec
         {
             var reason = timeout.IsCancellationRequested ? ClosedReasons.Text(ClosedReason.AuthenticationTimeout) : e.Message;
             LogAbandoned(Peers.Logger, handshake.Transport.RemoteEndPoint, reason);
+            if (handshake is { Transport.Tls: not null, HasHeard: false } && !abandoned.IsCancellationRequested)
+            {
+                Peers.Distrust.Note("gateway", handshake.Transport.RemoteEndPoint);
+            }
+
             return;
         }
 

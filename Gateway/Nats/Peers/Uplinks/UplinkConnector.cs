@@ -26,7 +26,7 @@ internal sealed class UplinkConnector(UplinkOptions options, string name, PeerCo
         {
             return await connector.CallAsync(
                 call => OpenAsync(call, url),
-                static e => e is AuthenticationException or UnauthorizedAccessException or InvalidDataException ? e.Message : null,
+                static e => e is AuthenticationException or UnauthorizedAccessException or InvalidDataException ? PeerConnector.TextOf(e) : null,
                 stopping);
         }
         catch (IOException e)
