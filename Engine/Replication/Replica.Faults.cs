@@ -15,7 +15,7 @@ internal sealed partial class Replica
     private const int TicksBetweenCalls = 10;
 
     private volatile bool _isStopped;
-    private int _stoppedTicks;
+    private int _callTicks;
 
     /// <summary>The leader that a stopped replica has last heard of, and the term in which it leads.</summary>
     private (ReplicaId? Replica, ulong Term) _successor;
@@ -114,12 +114,17 @@ internal sealed partial class Replica
     /// <summary>Wakes the other voters while no leader is heard: asleep, they might wait for this replica for ever. Any request does that.</summary>
     private void CallSuccessor()
     {
-        if (_successor.Replica is not null || _stoppedTicks++ % TicksBetweenCalls != 0 || IsGroupStopped)
+        if (_successor.Replica is not null || _callTicks++ % TicksBetweenCalls != 0 || IsGroupStopped)
         {
             return;
         }
 
-        foreach (var voter in RunningVoters)
+        Call(RunningVoters);
+    }
+
+    private void Call(IEnumerable<ReplicaId> voters)
+    {
+        foreach (var voter in voters)
         {
             Send(voter.Silo, PeerLane.Control, FrameItem.LogStatusRequest, new LogStatusRequest { Group = Group.Value, From = Id.Value, To = voter.Value });
         }

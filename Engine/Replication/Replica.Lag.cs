@@ -1,3 +1,5 @@
+using Bayou.Replication.Peers;
+
 namespace Bayou.Replication;
 
 /// <summary>A replica that lacks entries which another one had after this silo's start; see <see cref="LaggingReplicas"/>.</summary>
@@ -28,6 +30,15 @@ internal sealed partial class Replica
             {
                 _worker.AttendLater(this);
             }
+        }
+    }
+
+    /// <summary>Wakes the voters that have joined while this replica was away. Those that it asks for votes may all have left.</summary>
+    private void CallNewVoters()
+    {
+        if (_isBehind && Leader is null && _callTicks++ % TicksBetweenCalls == 0 && WantedMembers() is { } wanted)
+        {
+            Call(wanted.Voters.Except([.. Membership.Voters, Id.Value]).Select(static voter => new ReplicaId(voter)));
         }
     }
 

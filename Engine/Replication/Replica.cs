@@ -419,6 +419,7 @@ internal sealed partial class Replica
         }
 
         StayIfNoSuccessor(driver.Node);
+        CallNewVoters();
 
         // Before the tick, which may send heartbeats: their answers would wake the leader at once.
         if (driver.TryRest(out var asleep, out var due))

@@ -141,6 +141,55 @@ public sealed class ServerRoomTests
         await MemoryCluster.UntilAsync(() => back["S"].Committed.LastSequence >= 10 && cluster.Servers.All(static server => ReplicasOf(server).HasCaughtUp));
     }
 
+    /// <summary>The voters that the replica knows have left the group, so its own calls for an election reach no member.</summary>
+    [Fact]
+    public async Task ServerThatComesBack_CatchesUp_InAStreamWhoseOtherReplicasHaveMoved()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(4);
+        var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["S"], Replicas = 3 };
+        await MemoryCluster.InsistAsync(async () => (await cluster.Servers.First().Host.CreateStreamAsync(stream)).Error is null);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.Count(static server => server["S"] is not null) == 3);
+        var away = cluster.Servers.First(static server => server["S"] is not null);
+        var (group, others) = (away["S"].Group, away["S"].Replica.Membership.Voters.Except([away["S"].Replica.Id.Value]).ToList());
+        await cluster.EndAsync(isKilled: false, away);
+        var host = cluster.Servers.First(static server => server["S"] is not null).Host;
+        foreach (var other in others)
+        {
+            await MemoryCluster.InsistAsync(async () =>
+            {
+                var placement = host.Registry.PlacementOf(group)!;
+                if (placement.Replicas.Contains(other))
+                {
+                    await host.Metadata.MoveReplicaAsync(group, new ReplicaId(other).Silo, []);
+                }
+
+                return !placement.Replicas.Contains(other) && placement.Leaving.Count == 0;
+            });
+        }
+
+        // A replica that has not applied the last change would call an election by itself.
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server["S"] is not { Replica.NeedsMembers: true }));
+        await cluster.EndAsync(isKilled: false, cluster.Servers);
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == away.Name);
+        await MemoryCluster.UntilAsync(() => back["S"] is { Replica.NeedsMembers: false } && ReplicasOf(back).HasCaughtUp);
+    }
+
+    [Fact]
+    public async Task ReplicaThatLags_HoldsReadinessBackNoLonger_OnceItsStreamHasNoMajority()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var name = await FillWithoutOneAsync(cluster);
+        cluster.LostLane = PeerLane.Bulk;
+        await cluster.RestoreAsync();
+        var back = cluster.Servers.Single(server => server.Name == name);
+        await MemoryCluster.UntilAsync(() => back["S"].Replica.IsBehind && ReplicasOf(back) is { HasCurrentMetadata: true, HasCaughtUp: false });
+
+        await cluster.EndAsync(isKilled: true, cluster.Servers.Where(server => server != back));
+        await MemoryCluster.UntilAsync(() => ReplicasOf(back).HasCaughtUp && ReplicasOf(back).FindTroubles() is [(_, ReplicaTrouble.NoQuorum)]);
+        Assert.True(back["S"].Replica.IsBehind);
+    }
+
     [Fact]
     public async Task ClusterThatStartsAsAWhole_BecomesReady_AndWakesNoStreamWhoseReplicasAreLevel()
     {
