@@ -13,7 +13,7 @@ namespace Bayou.Hosting.Ports;
 /// issued a new one keeps its calls: Orleans notices no message that a closed connection has lost, so a request would wait for its timeout. Any thread.
 /// </summary>
 /// <remarks>
-/// A ticket is four bytes that stand for its holder, and twelve of their signature. So nothing is kept for a server that has gone. A holder's name is
+/// A ticket is four bytes that stand for its holder, and twelve of their signature. So no list of tickets is kept. A holder's name is
 /// <see cref="Gateway.Peers.Routes.RoutePeer.Holder"/>, not a bare id.
 /// </remarks>
 internal sealed class Tickets
@@ -23,6 +23,9 @@ internal sealed class Tickets
 
     private readonly Lock _gate = new();
     private readonly List<Call> _calls = [];
+
+    /// <summary>The holders whose calls a renewal has ended, until they log in again.</summary>
+    private readonly HashSet<int> _shutOut = [];
 
     /// <summary>Outlasts renewals. Without it a caller could choose an id with the hash of an honest server, and so keep its calls.</summary>
     private readonly byte[] _holderKey;
@@ -38,6 +41,7 @@ internal sealed class Tickets
         var holder = HolderOf(holderName);
         lock (_gate)
         {
+            _shutOut.Remove(holder);
             foreach (var call in _calls.Where(call => call.Holder == holder))
             {
                 call.Round = _round;
@@ -83,11 +87,17 @@ internal sealed class Tickets
     }
 
     /// <summary>Remembers a call of this server to another one, which ends together with the calls of that server.</summary>
+    /// <exception cref="IOException">Those have been ended. Links and Orleans keep the address, and would connect again at once.</exception>
     public void NoteCallTo(string holderName, ISocket call)
     {
         var holder = HolderOf(holderName);
         lock (_gate)
         {
+            if (_shutOut.Contains(holder))
+            {
+                throw new IOException("it has not logged in since the credentials of the routes were changed");
+            }
+
             Remember(call, holder);
         }
     }
@@ -98,11 +108,14 @@ internal sealed class Tickets
         List<Call> ended;
         lock (_gate)
         {
-            ended = _calls.FindAll(call => call.Round < round);
-            _calls.RemoveAll(call => call.Round < round);
+            _shutOut.UnionWith(_calls.Where(call => call.Round < round).Select(static call => call.Holder).OfType<int>());
+            ended = _calls.FindAll(IsOver);
+            _calls.RemoveAll(IsOver);
         }
 
         ended.ForEach(static call => call.Socket.Reset());
+
+        bool IsOver(Call call) => call.Holder is { } holder ? _shutOut.Contains(holder) : call.Round < round;
     }
 
     private static byte[] NewKey() => Chance.SecretBytes(HMACSHA256.HashSizeInBytes);

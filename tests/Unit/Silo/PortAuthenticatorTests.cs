@@ -99,6 +99,29 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
             authenticator.Watch(server, new LinkAddress(_port.Endpoint)).ConnectAsync(SystemNetwork.Instance, PortUse.Link, Cancellation);
     }
 
+    /// <summary>Links and Orleans call again as soon as a connection has ended, at the address that they have.</summary>
+    [Fact]
+    public async Task ServerThatGotNoNewTicket_IsCalledAgainOnlyAfterItsLogin()
+    {
+        var time = new FakeTimeProvider();
+        var authenticator = NewPortAuthenticator(user: null, time);
+        _port.Start(caller => _ = HoldAsync(caller));
+        var address = authenticator.Watch("late", new LinkAddress(_port.Endpoint));
+        using var before = await OpenAsync();
+        authenticator.RenewTickets();
+        using var meanwhile = await OpenAsync();
+
+        time.Advance(TimeSpan.FromSeconds(5));
+        await Assert.ThrowsAsync<IOException>(OpenAsync);
+        await Assert.ThrowsAnyAsync<Exception>(async () => await meanwhile.SendAllAsync(Welcome));
+
+        authenticator.IssueTicket("late");
+        using var after = await OpenAsync();
+        await after.SendAllAsync(Welcome);
+
+        Task<ISocket> OpenAsync() => address.ConnectAsync(SystemNetwork.Instance, PortUse.Link, Cancellation);
+    }
+
     [Theory]
     [InlineData("retired")]
     [InlineData("honest")]
