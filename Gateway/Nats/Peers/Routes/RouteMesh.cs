@@ -280,7 +280,7 @@ public sealed partial class RouteMesh : IClusterName
         {
             foreach (var route in _table.Routes.Where(static route => !route.IsShutOut))
             {
-                route.Send(Describe(route, IssueTicket(route)).ToLine());
+                route.Send((route.IsBayou ? Describe(route, IssueTicket(route)) : Describe()).ToLine());
             }
         }
     }

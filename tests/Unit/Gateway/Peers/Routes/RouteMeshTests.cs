@@ -228,6 +228,22 @@ public sealed class RouteMeshTests
     }
 
     [Fact]
+    public void NatsServer_IsToldNoSecret()
+    {
+        _extension.IssuesTickets = true;
+        _extension.RenewTickets();
+        var mesh = NewMesh();
+        using var foreign = new FakeRoute(_router);
+        mesh.OnInfo(foreign.Route, FakeRoute.Info("A", isBayou: false));
+
+        mesh.Announce();
+
+        var line = Assert.Single(foreign.TakeLines());
+        Assert.DoesNotContain(_extension.Ticket!, line, StringComparison.Ordinal);
+        Assert.Contains("\"proof\":\"\"", line, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void FirstPassword_PassesOnNoSecretOfAnotherServer()
     {
         var mesh = NewMesh();
