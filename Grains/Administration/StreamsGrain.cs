@@ -60,7 +60,8 @@ public sealed partial class StreamsGrain(
         }
 
         var needsTags = stream.Tags is not null && host.Services.Peers.Current.Silos.Count > 1;
-        return (needsTags ? await CheckTagsAsync(stream) : null) ?? new StreamChange(StreamOutcome.Done);
+        return (needsTags ? await CheckTagsAsync(stream) : null)
+            ?? new StreamChange(await HasZonesAsync(needsTags ? stream : stream with { Tags = null }) ? StreamOutcome.Done : StreamOutcome.NoZones);
     }
 
     public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null, TimeSpan? timeLeft = null)
@@ -241,6 +242,19 @@ public sealed partial class StreamsGrain(
         await silos.GatherTagsAsync();
         var unmet = await host.Metadata.QueryAsync(machine => machine.Silos.FindUnmetTags(stream.Tags!, stream.Replicas));
         return unmet is null ? null : new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet };
+    }
+
+    /// <summary>Whether each replica of a new stream would get a zone to itself, or zones do not count.</summary>
+    private async Task<bool> HasZonesAsync(StreamSettings stream)
+    {
+        if (host.ZoneTag.Length == 0 || stream.Replicas <= 1)
+        {
+            return true;
+        }
+
+        await PrepareZonesAsync(stream);
+        return host.Level < FormatLevels.Zones || await host.Metadata.QueryAsync(machine => machine.ZonesBy(host.ZoneTag).For(stream.Tags)
+            .Suffice(machine.Silos.Active.Where(silo => machine.Silos.Suits(silo, stream.Tags)), stream.Replicas));
     }
 
     /// <summary>Earlier versions placed streams without regard to zones, so during an upgrade that goes on.</summary>

@@ -47,6 +47,9 @@ internal sealed class Zones(string prefix, Func<SiloNumber, IReadOnlyList<string
     /// <summary>Whether each replica has a zone to itself.</summary>
     public bool AreApart(IReadOnlyList<ulong> replicas) => replicas.All(replica => CountNeighbours(new ReplicaId(replica).Silo, replicas) == 0);
 
+    /// <summary>Whether so many replicas can be apart on these silos.</summary>
+    public bool Suffice(IEnumerable<SiloNumber> silos, int count) => AreApart([.. Spread(silos, count).Select(static silo => new ReplicaId(silo).Value)]);
+
     /// <summary>The zones without which a group has no majority.</summary>
     public IEnumerable<string> FindFatal(IReadOnlyList<ulong> replicas) => replicas.Select(replica => Of(new ReplicaId(replica).Silo)).OfType<string>()
         .CountBy(static zone => zone, StringComparer.Ordinal).Where(zone => 2 * zone.Value >= replicas.Count).Select(static zone => zone.Key);

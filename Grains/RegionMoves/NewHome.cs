@@ -20,7 +20,8 @@ internal sealed class NewHome(ReplicaHost host, IGrainFactory grains, IOtherHome
         StreamOutcome.CaseClash => "the new home has a stream of this name in other upper and lower case",
         StreamOutcome.SubjectsTaken => "another stream of the new home has its subjects",
         StreamOutcome.TooMany => "the new home has reached its limit of streams",
-        StreamOutcome.NoServers or StreamOutcome.NoZones => "too few servers or zones of the new home suit its replicas",
+        StreamOutcome.NoServers => "too few servers of the new home suit its replicas",
+        StreamOutcome.NoZones => "too few zones of the new home suit its replicas, server tag not unique",
         StreamOutcome.Unavailable => change.Reason,
         _ => "the copy at the new home has changed",
     };

@@ -12,10 +12,13 @@ internal sealed record ApiError(int Code, [property: JsonPropertyName("err_code"
 /// <summary>The errors that occur here, by the names in nats-server's <c>errors.json</c> without <c>JS</c>, <c>Err</c> and <c>F</c>.</summary>
 internal static class ApiErrors
 {
+    /// <summary>Ends the description of a refusal for lack of zones.</summary>
+    public const string LackOfZones = ", server tag not unique";
+
     public static readonly ApiError AccountResourcesExceeded = new(400, 10002, "resource limits exceeded for account");
     public static readonly ApiError BadRequest = new(400, 10003, "bad request");
     public static readonly ApiError ClusterNoPeers = new(400, 10005, "no suitable peers for placement");
-    public static readonly ApiError ClusterNoZones = ClusterNoPeers with { Description = ClusterNoPeers.Description + ", server tag not unique" };
+    public static readonly ApiError ClusterNoZones = ClusterNoPeers with { Description = ClusterNoPeers.Description + LackOfZones };
     public static readonly ApiError ClusterNoStorage = new(400, 10005, "no suitable peers for placement, insufficient storage");
     public static readonly ApiError StreamStopped = new(500, 10118, "stream is offline: it has stopped after a fault of the server");
     public static readonly ApiError ClusterNotAvail = new(503, 10008, "JetStream system temporarily unavailable");

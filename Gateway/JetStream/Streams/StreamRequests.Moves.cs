@@ -56,10 +56,14 @@ internal sealed partial class StreamRequests
     {
         foreach (var cluster in account.SuperCluster!.Calls.InReach.ToList())
         {
-            if (await MoveAsync(stream, config, cluster) is var answer && (answer as ApiError)?.ErrorCode != ApiErrors.ClusterNoPeers.ErrorCode)
+            var answer = await MoveAsync(stream, config, cluster);
+            if (answer is not ApiError error || error.ErrorCode != ApiErrors.ClusterNoPeers.ErrorCode)
             {
                 return answer;
             }
+
+            // A cluster that lacks only the zones has come closest.
+            refusal = error.ErrorCode == refusal.ErrorCode && error.Description.EndsWith(ApiErrors.LackOfZones, StringComparison.Ordinal) ? error : refusal;
         }
 
         return refusal;
