@@ -1,28 +1,58 @@
+using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Publishing;
 
 /// <summary>
-/// Tells whether this server sends the subjects of an outbox to the hub directly, because its remote has lost <c>forward</c>. The outbox must not store them
-/// then, nor the hub's own messages, or all would be sent again when <c>forward</c> is back. Any thread.
+/// Tells whether this server sends a subject of an outbox to the hub directly, because its <c>forward</c> is gone or lacks that subject. The outbox must not
+/// store it then, nor the hub's own messages, or the hub would get them again. Any thread.
 /// </summary>
 internal sealed class OutboxRetirement(CurrentSettings settings, string account)
 {
     private volatile Verdict? _last;
 
-    public bool IsRetired(StreamConfig outbox)
+    /// <summary>Whether the outbox must pass a message over.</summary>
+    public bool Excludes(StreamConfig outbox, in PublishedMessage message)
     {
         var remotes = settings.Options.Leaves.Remotes;
-        return (_last is { } last && ReferenceEquals(last.Remotes, remotes) && ReferenceEquals(last.Outbox, outbox) ? last : _last = Judge(remotes, outbox))
-            .IsRetired;
+        var verdict = _last is { } last && ReferenceEquals(last.Remotes, remotes) && ReferenceEquals(last.Outbox, outbox)
+            ? last
+            : _last = new Verdict(remotes, outbox, FindStored(remotes, outbox));
+
+        // A connection is dropped before the new settings apply, and what it still reads has passed the fence of the former ones.
+        return !verdict.Stores(message.Subject) || message.Publisher is { IsDropped: true };
     }
 
-    private Verdict Judge(IReadOnlyList<LeafRemote> remotes, StreamConfig outbox)
+    private byte[][]? FindStored(IReadOnlyList<LeafRemote> remotes, StreamConfig outbox)
     {
+        var owners = new OutboxOwners(remotes, account);
+        if (owners.FindOwner(outbox) is { } owner)
+        {
+            // The subjects differ while an edit is under way or refused, and while another server of the cluster has other settings.
+            return outbox.Subjects.Except(owner.Subjects, StringComparer.Ordinal).Any() ? [.. owner.Subjects.Select(Encoding.UTF8.GetBytes)] : null;
+        }
+
         var sendsDirectly = remotes.Any(remote => remote.Account == account && remote is { Forward: null, IsDisabled: false });
-        return new Verdict(remotes, outbox, sendsDirectly && !new OutboxOwners(remotes, account).MayOwn(outbox));
+        return sendsDirectly && !owners.MayOwn(outbox) ? [] : null;
     }
 
-    private sealed record Verdict(IReadOnlyList<LeafRemote> Remotes, StreamConfig Outbox, bool IsRetired);
+    /// <summary>The patterns that an outbox stores under some settings; null for all of its own.</summary>
+    private sealed record Verdict(IReadOnlyList<LeafRemote> Remotes, StreamConfig Outbox, byte[][]? Stored)
+    {
+        public bool Stores(ReadOnlySpan<byte> subject)
+        {
+            foreach (var pattern in Stored ?? [])
+            {
+                if (Wildcards.Matches(pattern, subject))
+                {
+                    return true;
+                }
+            }
+
+            return Stored is null;
+        }
+    }
 }

@@ -46,7 +46,7 @@ internal sealed partial class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (Retirement?.IsRetired(_rules.Config) is true)
+        if (Retirement?.Excludes(_rules.Config, message) is true)
         {
             return;
         }

@@ -26,6 +26,9 @@ public interface IPublisher
     /// <summary>State owned by the streaming side; null until that side sets it.</summary>
     object? StreamingState { get; set; }
 
+    /// <summary>Whether this is the connection of a remote that a reload has changed or removed. It may still be in the middle of a read. Any thread.</summary>
+    bool IsDropped => false;
+
     /// <summary>Whether a stream may keep a subject that this publisher gives as <see cref="PublishedMessage.StoredSubject"/>. Default true.</summary>
     bool MayName(ReadOnlySpan<byte> storedSubject) => true;
 

@@ -32,6 +32,8 @@ internal abstract class LeafPeer : PacedPeer, IPublisher
 
     public SuperClusterReplies SuperClusterReplies { get; }
 
+    public bool IsDropped { get; protected set; }
+
     public bool MayName(ReadOnlySpan<byte> storedSubject) => SubjectRules.IsValid(storedSubject) && Subjects.MayReceive(storedSubject);
 }
 

@@ -398,6 +398,68 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, till, 4);
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task A_subject_that_has_left_forward_arrives_once_although_the_outbox_refuses_the_edit()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await StartShopAsync(UrlOf(_port));
+        var till = await _servers.ConnectAsync(shop);
+        await till.CreateAsync("LOGS");
+        await SettleAsync(till, centre);
+        await Task.WhenAll(shop.WaitForNewLogAsync("keeps its former settings"), ReloadAsync(shop, "SALES.>", "LOGS.>"));
+        await SettleAsync(till, centre);
+        await SettleAsync(centre, till);
+
+        await till.PublishAsync("SALES.a", "1");
+
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count >= 1);
+        await ExpectAsync(centre, till, 1);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_subject_that_one_server_has_added_to_forward_arrives_once_from_a_server_that_has_not_reloaded()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await Task.WhenAll(Members("shop", 2).Select(member => StartShopAsync(UrlOf(_port), "forward { subjects: \"LOGS.>\" }", member)));
+        var tills = await Task.WhenAll(shop.Select(server => _servers.ConnectAsync(server)));
+        await Task.WhenAll(shop.Select(static server => server.WaitForLogAsync("are stored in")));
+        await Task.WhenAll(shop.Select(static server => server.WaitForLogAsync("Leafnode connection created")));
+        await Task.WhenAll(shop[0].WaitForNewLogAsync("are stored in"), ReloadAsync(shop[0], "\"LOGS.>\"", "[\"LOGS.>\", \"SALES.>\"]"));
+        await SettleAsync(tills[1], centre);
+        await SettleAsync(centre, tills[1]);
+
+        await tills[1].PublishAsync("SALES.a", "1");
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count >= 1);
+        await SellAsync(tills[0], 2, 1);
+
+        await ExpectAsync(centre, tills[0], 2);
+    }
+
+    /// <summary>The first server stands for one that dials again after its reload.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task A_server_that_has_not_reloaded_does_not_relay_what_another_has_stored()
+    {
+        const string Direct = "no_randomize: true";
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await Task.WhenAll(Members("shop", 2).Select((member, index) => StartShopAsync(UrlOf(_port), $"{Direct}, disabled: {index == 0}", member)));
+        var tills = await Task.WhenAll(shop.Select(server => _servers.ConnectAsync(server)));
+        await SettleAsync(tills[0], centre);
+        await Task.WhenAll(shop[0].WaitForNewLogAsync("are stored in"), ReloadAsync(shop[0], Direct, Forward));
+        await SettleAsync(tills[0], tills[1]);
+
+        await SellAsync(tills[0], 1, 1);
+        await SettleAsync(tills[0], tills[1]);
+        await ReloadAsync(shop[1], Direct, Forward);
+
+        await ExpectAsync(centre, tills[0], 1);
+
+        // With the same forward, it relays other subjects again.
+        await SettleAsync(tills[0], centre);
+    }
+
     [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "extended")]
     public async Task Neither_the_ack_nor_the_refusal_of_another_leaf_counts_at_a_hub_without_a_domain(string kind)
     {

@@ -17,7 +17,10 @@ namespace Bayou.Gateway.Peers.Leaves;
 /// <param name="others">The other servers of its cluster.</param>
 internal sealed class HubTurns(ServerHubs own, IReadOnlyList<ServerHubs> others)
 {
-    private const int RemoteHashBytes = 8;
+    private const int HashBytes = 8;
+
+    /// <summary>Stands before the account in the key of a <c>forward</c>, so that this is no key of a hub.</summary>
+    private const char ForwardMark = '>';
 
     /// <summary>The key of a connection's hub. Its first word is the account.</summary>
     public static string KeyOf(LeafTerms hub) => $"{hub.Account.Name} {Convert.ToBase64String(hub.Origin)} {hub.RemoteAccount}";
@@ -26,16 +29,24 @@ internal sealed class HubTurns(ServerHubs own, IReadOnlyList<ServerHubs> others)
     public static string KeyOf(LeafRemote remote, LeafTerms hub)
     {
         var addresses = remote.Urls.Select(static url => url.Server.Address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
-        var text = $"{hub.Account.Name} {hub.RemoteAccount} {string.Join(' ', addresses)}";
-        return Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, RemoteHashBytes);
+        return Hash($"{hub.Account.Name} {hub.RemoteAccount} {string.Join(' ', addresses)}");
     }
+
+    /// <summary>A key for each <c>forward</c>, which is the same at all servers that list the same subjects.</summary>
+    public static HashSet<string> ForwardKeysOf(IEnumerable<LeafRemote> remotes) => remotes.Where(static remote => remote.Forward is not null)
+        .Select(static remote => $"{ForwardMark}{remote.Account} {Hash(string.Join(' ', remote.Forward!.Subjects.Order(StringComparer.Ordinal)))}")
+        .ToHashSet(StringComparer.Ordinal);
 
     /// <summary>Whether this server has the cluster's oldest connection to one of its hubs.</summary>
     public bool Serves(string hub) => !others.Any(other => other.IsBefore(hub, own, hub));
 
-    /// <summary>Whether this server relays between one of its hubs and another server. A server gets the messages of a super-cluster by one way only.</summary>
+    /// <summary>
+    /// Whether this server relays between one of its hubs and another server. A server gets the messages of a super-cluster by one way only. This one must
+    /// have the other's <c>forward</c>, or it would send what that has stored in the outbox.
+    /// </summary>
     public bool Carries(string hub, ServerHubs server) =>
         !server.FindOfAccount(hub).Any(key => MayBeOne(hub, key))
+        && server.FindOfAccount(ForwardMark + hub).All(own.Has)
         && !others.Any(other => other.FindOfAccount(hub).Any(key => other.IsBefore(key, own, hub) && MayBeOne(hub, key)));
 
     /// <summary>
@@ -48,10 +59,12 @@ internal sealed class HubTurns(ServerHubs own, IReadOnlyList<ServerHubs> others)
         return first == own || first.Has(hub) ? null : first;
     }
 
+    private static string Hash(string text) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, HashBytes);
+
     private bool MayBeOne(string hub, string key) => hub == key || !others.Append(own).Any(server => server.Has(hub) && server.Has(key));
 }
 
-/// <summary>The hubs and remotes that one server has announced, each with the time when it connected.</summary>
+/// <summary>The hubs and remotes that one server has announced, each with the time when it connected, and its <c>forward</c> keys.</summary>
 internal sealed class ServerHubs(string id, string name, IReadOnlyDictionary<string, long>? keys)
 {
     private readonly IReadOnlyDictionary<string, long> _since = keys ?? new Dictionary<string, long>(StringComparer.Ordinal);

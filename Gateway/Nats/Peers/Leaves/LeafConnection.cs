@@ -81,6 +81,17 @@ internal sealed class LeafConnection : LeafPeer
         CloseAfterFlush(closed);
     }
 
+    /// <summary>Ends the connection of a remote that a reload changes or removes. It takes no message from now on. Any thread.</summary>
+    public void Drop()
+    {
+        IsDropped = true;
+
+        // A publish reaches its outbox before its peers, so one that the new settings have stored finds this refusal.
+        Outbound.RefuseMessages();
+        CloseAfterFlush(Protocol.ClosedReason.ServerShutdown);
+        Subscriptions.Clear();
+    }
+
     /// <summary>Checks the other server's login and certificate against the present settings, and closes the connection if one fails. Any thread.</summary>
     public void JudgeAgain()
     {

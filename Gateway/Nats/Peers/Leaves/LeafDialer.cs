@@ -33,6 +33,9 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     /// <summary>Why the remote is not connected; null while it is, and before the first attempt has ended.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>Set as soon as the remote is no longer wanted. The cancellation of <see cref="RunAsync"/> follows later, on another thread.</summary>
+    public bool IsDropped { get; set; }
+
     private PeerServices Peers => services.Peers;
 
     /// <summary>Runs until <paramref name="stopping"/> is cancelled.</summary>
@@ -106,6 +109,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
             using var session = new LeafSession(Peers.Ledger.NextId(), handshake, terms, services, remote, login: null)
             {
                 OnInfo = Discover,
+                IsDropped = () => IsDropped,
                 HubLimit = _payloadLimit,
             };
             var tls = opened.Tls;

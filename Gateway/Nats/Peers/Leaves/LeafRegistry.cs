@@ -20,16 +20,20 @@ internal sealed partial class LeafRegistry
     private readonly ServerIdentity _identity;
     private readonly RouteMesh? _mesh;
     private readonly ILogger<LeafRegistry> _logger;
+    private HashSet<string> _forwardKeys = [];
     private string[] _toldUrls = [];
     private TaskCompletionSource _hubsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _formerDroppedCount;
     private long _formerForwardedCount;
     private bool _isStopping;
 
-    public LeafRegistry(LocalInterest interest, LeafDescription description, ServerIdentity identity, ILogger<LeafRegistry> logger, RouteMesh? mesh = null)
+    public LeafRegistry(
+        LocalInterest interest, LeafDescription description, ServerIdentity identity, CurrentSettings settings, ILogger<LeafRegistry> logger,
+        RouteMesh? mesh = null)
     {
         (_interest, _description, _identity, _mesh, _logger) = (interest, description, identity, mesh, logger);
         mesh?.Changed += FollowCluster;
+        AnnounceForwards(settings.Options.Leaves.Remotes);
     }
 
     /// <summary>Raised when a connection has begun. Handlers must neither block nor throw.</summary>
@@ -108,6 +112,20 @@ internal sealed partial class LeafRegistry
 
         await Task.WhenAll(_mesh!.Routes.Where(static route => !route.IsForeign).Select(static route => route.SettleAsync()))
             .WaitAsync(NoticeTime, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Tells the cluster what this server stores in outboxes, before it does. See <see cref="HubTurns.Carries"/>.</summary>
+    public void AnnounceForwards(IReadOnlyList<LeafRemote> remotes)
+    {
+        var keys = HubTurns.ForwardKeysOf(remotes);
+        lock (_gate)
+        {
+            if (_mesh is not null && !keys.SetEquals(_forwardKeys))
+            {
+                _forwardKeys = keys;
+                AnnounceHubs();
+            }
+        }
     }
 
     /// <summary>Registers a connection, and begins to announce interest on it. It replaces an older one that the same server has dialed.</summary>
@@ -226,7 +244,7 @@ internal sealed partial class LeafRegistry
 
     private void AnnounceHubs()
     {
-        var keys = new Dictionary<string, long>(StringComparer.Ordinal);
+        var keys = _forwardKeys.ToDictionary(static key => key, static _ => 0L, StringComparer.Ordinal);
         foreach (var hub in _sharedHubs)
         {
             var since = hub.Statistics.Start.Utc.ToUnixTimeMilliseconds();

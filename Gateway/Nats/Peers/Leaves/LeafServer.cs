@@ -37,13 +37,11 @@ internal sealed partial class LeafServer(
     /// </summary>
     public void LeaveAllBut(IReadOnlyList<LeafRemote> remotes)
     {
+        services.Registry.AnnounceForwards(remotes);
         var kept = DropAllBut(remotes);
         foreach (var leaf in services.Registry.Open.Where(leaf => leaf.Remote is { } remote && !kept.Contains(remote)))
         {
-            // A publish reaches its outbox before its peers, so one that the new settings have stored finds this refusal.
-            leaf.Outbound.RefuseMessages();
-            leaf.CloseAfterFlush(ClosedReason.ServerShutdown);
-            leaf.Subscriptions.Clear();
+            leaf.Drop();
         }
     }
 
@@ -178,9 +176,13 @@ internal sealed partial class LeafServer(
 
         public Task Running { get; }
 
-        public bool IsDropped => _dropped.Task.IsCompleted;
+        public bool IsDropped => Dialer.IsDropped;
 
-        public void Drop() => _dropped.TrySetResult();
+        public void Drop()
+        {
+            Dialer.IsDropped = true;
+            _dropped.TrySetResult();
+        }
 
         private async Task RunAsync(Task after)
         {

@@ -78,6 +78,9 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>Gets each INFO of a server that this one has dialed, from the answer to the login on.</summary>
     public Action<LeafInfo>? OnInfo { get; init; }
 
+    /// <summary>Says whether the remote that this server has dialed is no longer wanted.</summary>
+    public Func<bool>? IsDropped { get; init; }
+
     /// <summary>The limit of a server that this one has dialed; null if the other server dialed.</summary>
     public HubPayloadLimit? HubLimit { get; init; }
 
@@ -127,6 +130,11 @@ internal sealed partial class LeafSession : IDisposable
             // A reload between the login and the registration has missed this connection.
             Leaf.Login?.Attach(Leaf);
             Leaf.JudgeAgain();
+            if (IsDropped?.Invoke() is true)
+            {
+                Leaf.Drop();
+            }
+
             await Reader.RunAsync();
         }
 

@@ -109,7 +109,10 @@ internal sealed record RouteInfo
     [JsonPropertyName("gateway_urls")]
     public IReadOnlyList<string>? GatewayUrls { get; init; }
 
-    /// <summary>The hubs that a Bayou server is connected to and the remotes that led there, each with the time when it connected; null for none.</summary>
+    /// <summary>
+    /// The hubs that a Bayou server is connected to and the remotes that led there, each with the time when it connected, and a key for each of its
+    /// <c>forward</c> blocks; null for none.
+    /// </summary>
     [JsonPropertyName("bayou_hubs")]
     public IReadOnlyDictionary<string, long>? Hubs { get; init; }
 
