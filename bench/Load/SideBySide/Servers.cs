@@ -17,15 +17,16 @@ public sealed partial class Servers : IDisposable
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     private readonly HttpClient _http = new();
-    private readonly string _folder = Directory.CreateTempSubdirectory("bayou-load-").FullName;
+    private readonly string _folder;
     private readonly (int Client, int Monitoring, int Route)[] _ports;
     private readonly Process?[] _processes;
     private readonly string _program;
     private readonly bool _areRegions;
 
-    private Servers(string program, int count, string settings, string jetStream, bool areRegions)
+    private Servers(string program, int count, string settings, string jetStream, bool areRegions, string? parent = null)
     {
         _areRegions = areRegions;
+        _folder = Directory.CreateDirectory(Path.Combine(parent ?? Path.GetTempPath(), $"bayou-load-{UniqueName.Token()}")).FullName;
         (_program, _processes) = (program, new Process?[count]);
         _ports = [.. FindPorts(3 * count).Chunk(3).Select(static ports => (ports[0], ports[1], ports[2]))];
         var routes = string.Join(", ", _ports.Select(static ports => $"\"nats://127.0.0.1:{ports.Route}\""));
@@ -57,9 +58,9 @@ public sealed partial class Servers : IDisposable
 
     public RunContext Context => new(Url, Processes, new ProgressLine(true)) { Others = _areRegions ? [Urls[^1]] : [] };
 
-    /// <summary>Starts the servers, and waits until all are healthy.</summary>
-    public static Servers Start(string program, int count = 1, string settings = "", string jetStream = "") =>
-        Start(new Servers(program, count, settings, jetStream, areRegions: false));
+    /// <summary>Starts the servers, and waits until all are healthy. Their folder is in <paramref name="parent"/>, or in that for temporary files.</summary>
+    public static Servers Start(string program, int count = 1, string settings = "", string jetStream = "", string? parent = null) =>
+        Start(new Servers(program, count, settings, jetStream, areRegions: false, parent));
 
     /// <summary>Starts a super-cluster of two single servers without JetStream, and waits until each has its line to the other.</summary>
     public static Servers StartRegions(string program) => Start(new Servers(program, count: 2, settings: "", jetStream: "", areRegions: true));

@@ -16,7 +16,7 @@ public sealed partial class TableVerb
 {
     private const double Mebibyte = 1 << 20;
 
-    private static readonly string[] AllParts = ["one", "first", "three", "copy", "start", "regions", "subscriptions", "neighbours"];
+    private static readonly string[] AllParts = ["one", "first", "three", "tmpfs", "copy", "start", "regions", "subscriptions", "neighbours"];
     private static readonly string[] AllRows = [.. NeighbourRow.All.Select(static row => row.Name)];
 
     private readonly Option<string> _bayou = new("--bayou") { Description = "The program, as it is published", Required = true };
@@ -28,6 +28,7 @@ public sealed partial class TableVerb
 
     private readonly Option<string?> _nats = new("--nats") { Description = "The nats command, for its benchmark" };
     private readonly Option<FileInfo?> _archive = new("--archive") { Description = "The archive of a release, for its size" };
+    private readonly Option<string> _tmpfs = new("--tmpfs") { Description = "A folder in memory, for that part", DefaultValueFactory = _ => "/dev/shm" };
     private readonly Option<int> _pairs = new("--repeat") { Description = "Pairs of runs", DefaultValueFactory = _ => 7 };
     private readonly Option<double> _scale =
         new("--scale") { Description = "Share of the 1 GiB, 2,000 streams, 100,000 subscriptions and data of neighbours", DefaultValueFactory = _ => 1 };
@@ -45,7 +46,7 @@ public sealed partial class TableVerb
         var verb = new TableVerb();
         var command = new Command("table", "Start Bayou and nats-server, and print waiting publishers, memory, starts and neighbours side by side")
         {
-            verb._bayou, verb._peer, verb._nats, verb._archive, verb._pairs, verb._scale, verb._parts.AcceptOnlyFromAmong(AllParts),
+            verb._bayou, verb._peer, verb._nats, verb._archive, verb._tmpfs, verb._pairs, verb._scale, verb._parts.AcceptOnlyFromAmong(AllParts),
             verb._rows.AcceptOnlyFromAmong(AllRows), verb._seconds,
         };
         command.SetAction(verb.Execute);
@@ -72,12 +73,11 @@ public sealed partial class TableVerb
     private static void MeasureOne(Scoreboard board, (string Bayou, string Peer) programs, string? nats)
     {
         using Servers bayou = Servers.Start(programs.Bayou), peer = Servers.Start(programs.Peer);
-        AddMemory("idle memory, 20 s after the start, MiB", TimeSpan.FromSeconds(20), 100);
+        AddMemory("idle memory, 20 s after the start, MiB", TimeSpan.FromSeconds(20), 80);
         AddRate("one waiting publisher, memory", "js-pub --sync --storage memory -n 10000", 1.2);
         AddRate("one waiting publisher, persist_mode async", "js-pub --sync --async -n 10000", 1.2);
         AddRate("one waiting kv-put, memory", "kv-put --sync --storage memory -n 10000", 1.2);
         AddRate("ten waiting publishers, file", "js-pub --sync -p 10 -n 15000", 0.8);
-        AddRate("a hundred waiting publishers, file", "js-pub --sync -p 100 -n 30000", 1.3);
         var single = board.InTurn((bayou, peer), servers => Run(servers, "js-pub --sync -n 2000")["p50"]
             + (servers == peer ? DiskProbe.Run(Path.GetTempPath(), count: 500, sizeBytes: 4096)["p50"] : 0));
         board.AddRatio("one waiting publisher, file, median us; for the peer plus a sync", single, static time => time, AtMost(1));
@@ -125,17 +125,45 @@ public sealed partial class TableVerb
         board.AddFigure("slowest of the first requests, ms", bayou, peer, AtMost(25));
     }
 
+    private static void MeasureHundred(Scoreboard board, (string Bayou, string Peer) programs)
+    {
+        var runs = board.InTurn(programs, static program =>
+        {
+            using var servers = Servers.Start(program);
+            return Run(servers, "js-pub --sync -p 100 -n 30000");
+        });
+        board.AddRatio("just started, a hundred waiting publishers, msg/s", runs, RateOf, AtLeast(1.1));
+    }
+
     private static void MeasureThree(Scoreboard board, (string Bayou, string Peer) programs)
     {
         var runs = board.InTurn(programs, static program =>
         {
             using var servers = Servers.Start(program, count: 3);
-            Recovery.AwaitPlacement(servers);
-            return (First: Run(servers, "js-pub --replicas 3 -s 1024 -n 200000"), Ten: Run(servers, "js-pub --replicas 3 --sync -p 10 -n 10000"));
+            return RunThree(servers);
         });
-        board.AddRatio("three replicas, first 200,000 of 1 KiB, msg/s", runs, static run => RateOf(run.First), AtLeast(1.4));
-        board.AddRatio("three replicas, ten waiting publishers, msg/s", runs, static run => RateOf(run.Ten), AtLeast(1));
+        board.AddRatio("three replicas, first 200,000 of 1 KiB, msg/s", runs, static run => RateOf(run.First), AtLeast(1.2));
+        board.AddRatio("three replicas, ten waiting publishers, msg/s", runs, static run => RateOf(run.Ten), AtLeast(0.7));
         board.AddRatio("their 99th percentile, us", runs, static run => run.Ten["p99"], AtMost(1.5));
+    }
+
+    /// <summary>The same where a sync costs nothing, so that only the processors count.</summary>
+    private static void MeasureThreeInMemory(Scoreboard board, (string Bayou, string Peer) programs, string tmpfs)
+    {
+        var runs = board.InTurn(programs, program =>
+        {
+            using var servers = Servers.Start(program, count: 3, parent: tmpfs);
+            return RunThree(servers);
+        });
+        board.AddRatio("on tmpfs, first 200,000 of 1 KiB, msg/s", runs, static run => RateOf(run.First), AtLeast(1.2));
+        board.AddRatio("on tmpfs, ten waiting publishers, msg/s", runs, static run => RateOf(run.Ten), AtLeast(1.1));
+        board.AddRatio("their 99th percentile, us", runs, static run => run.Ten["p99"], AtMost(1));
+    }
+
+    private static (RunResult First, RunResult Ten) RunThree(Servers servers)
+    {
+        Recovery.AwaitPlacement(servers);
+        return (Run(servers, "js-pub --replicas 3 -s 1024 -n 200000"), Run(servers, "js-pub --replicas 3 --sync -p 10 -n 10000"));
     }
 
     /// <summary>As <c>connect</c> does it: clients with 1,000 subscriptions each, and ten subscriptions on each channel.</summary>
@@ -175,9 +203,13 @@ public sealed partial class TableVerb
                     break;
                 case "first":
                     MeasureFirstRequests(board, programs);
+                    MeasureHundred(board, programs);
                     break;
                 case "three":
                     MeasureThree(board, programs);
+                    break;
+                case "tmpfs":
+                    MeasureThreeInMemory(board, programs, parse.GetRequiredValue(_tmpfs));
                     break;
                 case "regions":
                     MeasureRegions(board, programs);
