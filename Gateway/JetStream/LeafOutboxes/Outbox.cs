@@ -4,6 +4,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
 
@@ -28,9 +29,13 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 
     private IStreamGrain Grain => services.Grains.GetStream(stream.Channel);
 
-    /// <summary>Creates the stream, or gives it the subjects and limits of the settings. Its other properties are the operator's.</summary>
+    /// <summary>
+    /// Creates the stream, or gives it the subjects and limits of the settings. Its other properties are the operator's. It loses no subject while
+    /// <paramref name="otherServer"/> has another <c>forward</c>, since that server sends its subjects by no other way.
+    /// </summary>
     /// <exception cref="IOException">The account cannot have such a stream.</exception>
-    public static async Task<Outbox> OpenAsync(JetStreamApi api, string name, ForwardOptions options, int maxPayloadBytes, OutboxServices services)
+    public static async Task<Outbox> OpenAsync(
+        JetStreamApi api, string name, ForwardOptions options, int maxPayloadBytes, string? otherServer, OutboxServices services)
     {
         var known = await api.Streams.FindAsync(name) is { } found ? SettingsCodec.ConfigOf(found) : null;
         var begun = known ?? new StreamConfig
@@ -54,14 +59,15 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
             wanted = wanted with { Metadata = metadata.ToDictionary(StringComparer.Ordinal) };
         }
 
-        string? refusal = null;
-        if (wanted != known || !known.Subjects.SequenceEqual(options.Subjects, StringComparer.Ordinal))
+        var subjects = known is null || otherServer is null ? options.Subjects : Widen(known.Subjects, options.Subjects);
+        var refusal = subjects.ToHashSet(StringComparer.Ordinal).SetEquals(options.Subjects) ? null : $"the forward of server {otherServer} has other subjects";
+        if (wanted != known || !known.Subjects.SequenceEqual(subjects, StringComparer.Ordinal))
         {
             var request = $"STREAM.{(known is null ? "CREATE" : "UPDATE")}.{name}";
-            var answer = await api.RequestAsync(request, ApiJson.Write(wanted with { Subjects = [.. options.Subjects] }));
+            var answer = await api.RequestAsync(request, ApiJson.Write(wanted with { Subjects = [.. subjects] }));
             refusal = !ApiJson.TryRead<RemoteStream>(answer, out var read) ? "its request got no answer"
                 : read.Error is { } error ? $"{error.Description} ({error.ErrorCode})"
-                : null;
+                : refusal;
         }
 
         return known is null && refusal is not null
@@ -108,6 +114,14 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 
     /// <exception cref="IOException">The stream has been deleted.</exception>
     public Task WriteMarksAsync(SourceOffset[] marks, CancellationToken end) => CallAsync(() => Grain.RestoreSourcesAsync(marks), end);
+
+    /// <summary>The subjects of both lists. Those of a stream may not overlap, so a new one waits if it overlaps a former one without covering it.</summary>
+    private static List<string> Widen(IReadOnlyList<string> former, IReadOnlyList<string> wanted)
+    {
+        var added = wanted.Except(former, StringComparer.Ordinal)
+            .Where(one => former.All(other => Wildcards.Covers(one, other) || !Wildcards.Overlap(one, other))).ToList();
+        return [.. former.Where(other => !added.Exists(one => Wildcards.Covers(one, other))), .. added];
+    }
 
     private static IOException Gone() => new("it has been deleted");
 

@@ -76,7 +76,8 @@ internal sealed partial class Outboxes(
     {
         var options = remote.Forward!;
         var name = OwnersIn(remote.Account).Choose(options, ListOutboxes(remote.Account));
-        var outbox = await Outbox.OpenAsync(find(remote.Account), name, options, settings.Options.MaxPayloadBytes, services).WaitAsync(end);
+        var outbox = await Outbox.OpenAsync(
+            find(remote.Account), name, options, settings.Options.MaxPayloadBytes, hubs.FindOtherForward(remote.Account), services).WaitAsync(end);
         OpeningOf(remote).IsRefused = outbox.Refusal is not null;
         if (outbox.Refusal is null)
         {

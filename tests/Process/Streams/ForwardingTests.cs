@@ -437,6 +437,31 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, tills[0], 2);
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task A_subject_that_one_server_has_removed_from_forward_is_stored_until_the_last_one_has_reloaded()
+    {
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var shop = await Task.WhenAll(Members("shop", 2).Select(member => StartShopAsync(UrlOf(_port), Forward, member)));
+        var tills = await Task.WhenAll(shop.Select(server => _servers.ConnectAsync(server)));
+        await Task.WhenAll(shop.Select(static server => server.WaitForLogAsync("are stored in")));
+        await ReloadAsync(shop[0], "\"SALES.>\"", "\"LOGS.>\"");
+
+        var subjects = await UntilAsync(ReadSubjectsAsync, static subjects => subjects.Contains("LOGS.>"));
+        Assert.Contains("SALES.>", subjects);
+        await SellAsync(tills[1], 1, 1);
+        await ExpectAsync(centre, tills[0], 1);
+
+        await ReloadAsync(shop[1], "\"SALES.>\"", "\"LOGS.>\"");
+        await UntilAsync(ReadSubjectsAsync, static subjects => subjects is ["LOGS.>"]);
+
+        async Task<string[]> ReadSubjectsAsync()
+        {
+            var config = (await RepeatAsync(tills[0], $"$JS.API.STREAM.INFO.{Outbox}")).GetProperty("config");
+            return [.. config.GetProperty("subjects").EnumerateArray().Select(static subject => subject.GetString()!)];
+        }
+    }
+
     /// <summary>The first server stands for one that dials again after its reload.</summary>
     [Fact, Trait("Stage", "long")]
     public async Task A_server_that_has_not_reloaded_does_not_relay_what_another_has_stored()

@@ -47,6 +47,9 @@ public sealed class HubConnections
             ? new HubConnection(hub, this)
             : null;
 
+    /// <inheritdoc cref="LeafRegistry.FindOtherForward"/>
+    public string? FindOtherForward(string account) => _registry.FindOtherForward(account);
+
     internal void CountAside(int count) => Interlocked.Add(ref _asideCount, count);
 }
 

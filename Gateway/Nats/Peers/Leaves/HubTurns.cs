@@ -37,6 +37,9 @@ internal sealed class HubTurns(ServerHubs own, IReadOnlyList<ServerHubs> others)
         .Select(static remote => $"{ForwardMark}{remote.Account} {Hash(string.Join(' ', remote.Forward!.Subjects.Order(StringComparer.Ordinal)))}")
         .ToHashSet(StringComparer.Ordinal);
 
+    /// <summary>Finds a server with a <c>forward</c> in an account whose subjects are not those of one of this server; null if there is none.</summary>
+    public ServerHubs? FindOtherForward(string account) => others.FirstOrDefault(other => !other.FindOfAccount($"{ForwardMark}{account} ").All(own.Has));
+
     /// <summary>Whether this server has the cluster's oldest connection to one of its hubs.</summary>
     public bool Serves(string hub) => !others.Any(other => other.IsBefore(hub, own, hub));
 

@@ -114,6 +114,11 @@ internal sealed partial class LeafRegistry
             .WaitAsync(NoticeTime, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>The name of a server of the cluster whose <c>forward</c> in an account has other subjects; null if there is none.</summary>
+    public string? FindOtherForward(string account) => _mesh is null ? null
+        : new HubTurns(new(_identity.Id, _identity.Name, _mesh.Hubs), [.. _mesh.Routes.Where(static route => !route.IsForeign).Select(HubsOf)])
+            .FindOtherForward(account)?.Name;
+
     /// <summary>Tells the cluster what this server stores in outboxes, before it does. See <see cref="HubTurns.Carries"/>.</summary>
     public void AnnounceForwards(IReadOnlyList<LeafRemote> remotes)
     {
