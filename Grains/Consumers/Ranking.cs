@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Bayou.Grains.Consumers;
 
@@ -97,9 +99,20 @@ internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
         _heap[place] = entry;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Tidy()
     {
-        _heap.RemoveAll(entry => !isCurrent(entry.Item, entry.Number));
+        var entries = CollectionsMarshal.AsSpan(_heap);
+        var kept = 0;
+        foreach (var entry in entries)
+        {
+            if (isCurrent(entry.Item, entry.Number))
+            {
+                entries[kept++] = entry;
+            }
+        }
+
+        CollectionsMarshal.SetCount(_heap, kept);
         for (var place = (_heap.Count / 2) - 1; place >= 0; place--)
         {
             Sink(place, _heap[place]);

@@ -36,18 +36,10 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
         error = ProtocolError.None;
         while (consumed < input.Length)
         {
-            consumed += ParsePlainPublishes(input[consumed..], ref handler, out error);
-            if (error != ProtocolError.None)
-            {
-                return ParseStatus.ProtocolError;
-            }
-
-            if (consumed == input.Length)
-            {
-                break;
-            }
-
-            var status = ParseOne(input[consumed..], ref handler, out var length, out error);
+            var rest = input[consumed..];
+            var status = TryParsePlainPublish(rest, ref handler, out var length, out error)
+                ? error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError
+                : ParseOne(rest, ref handler, out length, out error);
             if (status != ParseStatus.Complete)
             {
                 needed = length;
@@ -62,61 +54,57 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
     }
 
     /// <summary>
-    /// Parses a row of whole publishes in the one spelling that client libraries use, and returns the bytes that are done. Whatever else comes, wrong or just
-    /// unusual, is left to <see cref="ParseOne"/>, which takes twice as long for a small message.
+    /// Parses a whole publish in the one spelling that client libraries use. Whatever else comes, wrong or just unusual, is left to <see cref="ParseOne"/>,
+    /// which takes twice as long for a small message.
     /// </summary>
+    /// <remarks>The loop is the caller's: the runtime optimizes a method after a number of calls, and a thousand reads can be a million messages.</remarks>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private int ParsePlainPublishes(ReadOnlySpan<byte> input, ref THandler handler, out ProtocolError error)
+    private bool TryParsePlainPublish(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)
     {
         const int SubjectStart = 4;
-        var rest = input;
-        error = ProtocolError.None;
-        while (rest.StartsWith("PUB "u8) && !handler.IsConnectRequired)
+        (length, error) = (0, ProtocolError.None);
+        if (input is not [(byte)'P', (byte)'U', (byte)'B', (byte)' ', ..] || handler.IsConnectRequired)
         {
-            var subjectEnd = FindWordEnd(rest, SubjectStart);
-            if (subjectEnd == SubjectStart || !rest[subjectEnd..].StartsWith((byte)' '))
-            {
-                break;
-            }
-
-            var (sizeStart, lineEnd) = (subjectEnd + 1, FindWordEnd(rest, subjectEnd + 1));
-            var replyTo = rest[sizeStart..lineEnd];
-            if (rest[lineEnd..].StartsWith((byte)' '))
-            {
-                (sizeStart, lineEnd) = (lineEnd + 1, FindWordEnd(rest, lineEnd + 1));
-            }
-            else
-            {
-                replyTo = default;
-            }
-
-            var digits = rest[sizeStart..lineEnd];
-            if (!TryParseSize(digits, out var size) || size > maxPayloadBytes || size > rest.Length - lineEnd - 4
-                || lineEnd - SubjectStart > maxControlLineBytes
-                || !rest[lineEnd..].StartsWith("\r\n"u8) || !rest[(lineEnd + 2 + size)..].StartsWith("\r\n"u8))
-            {
-                break;
-            }
-
-            handler.OnControlLine("pub"u8, rest[SubjectStart..lineEnd]);
-            var outcome = handler.OnPublish(new PublishCommand
-            {
-                Subject = rest[SubjectStart..subjectEnd],
-                ReplyTo = replyTo,
-                TotalSizeDigits = digits,
-                Payload = rest.Slice(lineEnd + 2, size),
-            });
-            var length = lineEnd + size + 4;
-            if (outcome != ProtocolError.None)
-            {
-                error = outcome;
-                return input.Length - rest.Length + (outcome == ProtocolError.Stalled ? length : 0);
-            }
-
-            rest = rest[length..];
+            return false;
         }
 
-        return input.Length - rest.Length;
+        var subjectEnd = FindWordEnd(input, SubjectStart);
+        if (subjectEnd == SubjectStart || subjectEnd == input.Length || input[subjectEnd] != (byte)' ')
+        {
+            return false;
+        }
+
+        var (sizeStart, lineEnd) = (subjectEnd + 1, FindWordEnd(input, subjectEnd + 1));
+        var replyTo = input[sizeStart..lineEnd];
+        if (lineEnd < input.Length && input[lineEnd] == (byte)' ')
+        {
+            (sizeStart, lineEnd) = (lineEnd + 1, FindWordEnd(input, lineEnd + 1));
+        }
+        else
+        {
+            replyTo = default;
+        }
+
+        var digits = input[sizeStart..lineEnd];
+        if (!TryParseSize(digits, out var size) || size > maxPayloadBytes || size > input.Length - lineEnd - 4
+            || lineEnd - SubjectStart > maxControlLineBytes || !IsLineEnd(input, lineEnd) || !IsLineEnd(input, lineEnd + 2 + size))
+        {
+            return false;
+        }
+
+        handler.OnControlLine("pub"u8, input[SubjectStart..lineEnd]);
+        length = lineEnd + size + 4;
+        error = handler.OnPublish(new PublishCommand
+        {
+            Subject = input[SubjectStart..subjectEnd],
+            ReplyTo = replyTo,
+            TotalSizeDigits = digits,
+            Payload = input.Slice(lineEnd + 2, size),
+        });
+        return true;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        static bool IsLineEnd(ReadOnlySpan<byte> input, int place) => input[place] == (byte)'\r' && input[place + 1] == (byte)'\n';
     }
 
     private ParseStatus ParseOne(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)

@@ -130,7 +130,7 @@ internal static class ControlLine
     {
         for (; Vector128.IsHardwareAccelerated && input.Length - place >= Vector128<byte>.Count; place += Vector128<byte>.Count)
         {
-            var low = Vector128.LessThanOrEqual(Vector128.Create(input[place..]), Vector128.Create((byte)' ')).ExtractMostSignificantBits();
+            var low = Vector128.LessThanOrEqual(Vector128.LoadUnsafe(in input[place]), Vector128.Create((byte)' ')).ExtractMostSignificantBits();
             if (low != 0)
             {
                 return place + BitOperations.TrailingZeroCount(low);

@@ -79,10 +79,11 @@ public static class SubjectRules
 
     /// <summary>Whether the reply subject is reserved for servers, so that clients may not use it.</summary>
     public static bool IsReservedReply(ReadOnlySpan<byte> replyTo) =>
-        replyTo.StartsWith("_R_."u8) || IsReservedForServers(replyTo) || replyTo.StartsWith("$JS.ACK."u8);
+        MayBeReserved(replyTo) && (replyTo.StartsWith("_R_."u8) || IsReservedForServers(replyTo) || replyTo.StartsWith("$JS.ACK."u8));
 
     /// <summary>Whether the subject is reserved for servers, so that clients may not publish to it.</summary>
-    public static bool IsReservedForServers(ReadOnlySpan<byte> subject) => subject.StartsWith(GatewayReplyPrefix) || subject.StartsWith(MqttAtHubPrefix);
+    public static bool IsReservedForServers(ReadOnlySpan<byte> subject) =>
+        MayBeReserved(subject) && (subject.StartsWith(GatewayReplyPrefix) || subject.StartsWith(MqttAtHubPrefix));
 
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
     public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
@@ -93,4 +94,7 @@ public static class SubjectRules
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 
     internal static MemoryExtensions.SpanSplitEnumerator<byte> Tokens(ReadOnlySpan<byte> subject) => subject.Split(Separator);
+
+    /// <summary>Spares most publishes six comparisons, each of which is a call until the runtime has optimized the code.</summary>
+    private static bool MayBeReserved(ReadOnlySpan<byte> subject) => subject is [(byte)'_' or (byte)'$', ..];
 }

@@ -108,22 +108,7 @@ public sealed partial class ConnectionReader : IReadControl
     /// limit only in proportion to the time that it has used up, however many clients publish. So a client that is busy for a while, with publishing for
     /// example, loses nothing, and a client that never reads again does not block publishers for good.
     /// </summary>
-    public ProtocolError Watch(Connection? receiver)
-    {
-        if (receiver is null || receiver.PendingBytes <= _stallBytes)
-        {
-            return ProtocolError.None;
-        }
-
-        var stall = (_timeout * ((receiver.PendingBytes - _stallBytes) / (double)_lastQuarter)) - receiver.Outbound.WaitingFor;
-        if (stall <= TimeSpan.Zero)
-        {
-            return ProtocolError.None;
-        }
-
-        Suspend(StallAsync(receiver, stall));
-        return ProtocolError.Stalled;
-    }
+    public ProtocolError Watch(Connection? receiver) => receiver is null || receiver.PendingBytes <= _stallBytes ? ProtocolError.None : Stall(receiver);
 
     /// <summary>Pauses parsing until the task completes, then offers the current operation again.</summary>
     public void Suspend(Task until) => _suspension = until;
@@ -306,6 +291,19 @@ public sealed partial class ConnectionReader : IReadControl
             await over.WaitAsync(step, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _connection.Statistics.LastHeard = Moment.ReadMonotonic(_services.Time);
         }
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private ProtocolError Stall(Connection receiver)
+    {
+        var stall = (_timeout * ((receiver.PendingBytes - _stallBytes) / (double)_lastQuarter)) - receiver.Outbound.WaitingFor;
+        if (stall <= TimeSpan.Zero)
+        {
+            return ProtocolError.None;
+        }
+
+        Suspend(StallAsync(receiver, stall));
+        return ProtocolError.Stalled;
     }
 
     /// <summary>Waits until the receiver is well below the stall threshold; otherwise publishers would be woken after every small write.</summary>
