@@ -23,7 +23,7 @@ public sealed record StorageOptions
     /// <summary>The journal moves on to a new file at this size, in bytes. Default 64 MiB.</summary>
     public long JournalFileBytes { get; init; } = 64 << 20;
 
-    /// <summary>A new journal file grows by this many zeros at a time, in bytes; a multiple of 4 KiB. Default 4 MiB.</summary>
+    /// <summary>A journal file begins with this many zeros, and grows by as many at most, in bytes; a multiple of 4 KiB. Default 4 MiB.</summary>
     public long JournalFillBytes { get; init; } = 4 << 20;
 
     /// <summary>How much is journaled between two checkpoints, in bytes: what a restart has to read. Default 64 MiB.</summary>

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.InteropServices;
 using Bayou.Records;
 using Bayou.Storage.Segments;
@@ -16,6 +17,9 @@ internal sealed class JournalWriter : IDisposable
     /// from owners that do not wait for answers, and the disk should not wait for them.
     /// </summary>
     private const int SmallBatchBytes = 16 * 1024;
+
+    /// <summary>The file grows by room for this many batches like the present one. All writers wait for the zeros, some 4 ms for each MiB.</summary>
+    private const int BatchesPerGrowth = 64;
 
     private readonly StorageOptions _options;
     private readonly JournalFiles _files;
@@ -336,7 +340,7 @@ internal sealed class JournalWriter : IDisposable
 
     private void WriteEncoded(long bytes, BatchFlags flags)
     {
-        MakeRoom(_offset + bytes + SectorBytes);
+        MakeRoom(bytes);
         var start = BeginWriting();
         var batch = _encoder.Encode(_position, _offset, flags, _batch);
         _file.Write(batch, _offset);
@@ -350,14 +354,15 @@ internal sealed class JournalWriter : IDisposable
     }
 
     /// <summary>Extends the file durably before anything is written near its end.</summary>
-    private void MakeRoom(long length)
+    private void MakeRoom(long batchBytes)
     {
+        var length = _offset + batchBytes + SectorBytes;
         if (length <= _fileLength)
         {
             return;
         }
 
-        var step = _files.FillBytes;
+        var step = Math.Min(_files.FillBytes, (long)BitOperations.RoundUpToPowerOf2((ulong)(BatchesPerGrowth * batchBytes)));
         _fileLength = (length + step - 1) / step * step;
         _file.Extend(_fileLength);
         _file.Sync();

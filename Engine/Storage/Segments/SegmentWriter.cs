@@ -11,6 +11,9 @@ namespace Bayou.Storage.Segments;
 /// </summary>
 internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
 {
+    /// <summary>A checkpoint syncs all segments at once, and the journal waits for the disk meanwhile. So each is sent on its way in pieces of this size.</summary>
+    private const int WriteBackBytes = 1 << 20;
+
     private XxHash128? _hash;
     private long _hashed;
 
@@ -140,6 +143,10 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         // The file may be longer, and is not cut: the journal may refer to early frames there.
         using var rental = files.Rent(segment.Key, create: segment.Written == 0 || segment.Fault is not null);
         rental.File.Write(bytes, segment.Written);
+        if (segment.Written / WriteBackBytes != (segment.Written + bytes.Length) / WriteBackBytes)
+        {
+            rental.File.BeginWriteBack();
+        }
 
         // Small channels never get a hasher; the whole segment is hashed from the file when it is sealed.
         if (segment.Written == 0)

@@ -231,6 +231,39 @@ public sealed class SiloStoreTests
         AssertSame([.. Enumerable.Range(1, 300).Select(i => Entry((ulong)i, bytes: 3000))], last.Groups[0].Entries);
     }
 
+    [Theory]
+    [InlineData(100, 256 << 10)]
+    [InlineData(100_000, 1 << 20)]
+    public void Journal_GrowsInStepsThatFitItsBatches(int entryBytes, long step)
+    {
+        const long Fill = 1 << 20;
+        using var disk = new MemoryDisk();
+        using var store = Open(disk, new StorageOptions { JournalFillBytes = Fill });
+        var file = $"wal/{disk.List("wal").Single()}";
+
+        for (var index = 1UL; disk.LengthOf(file) == Fill; index++)
+        {
+            store.Commit(Write(Orders, Entry(index, bytes: entryBytes)));
+        }
+
+        Assert.Equal(Fill + step, disk.LengthOf(file));
+    }
+
+    [Fact]
+    public void Segment_BeginsItsWriteBackWithEachMebibyte()
+    {
+        using var disk = new FaultyDisk(new MemoryDisk());
+        using var store = Open(disk, new StorageOptions());
+        var log = store.OpenLog(Orders);
+
+        for (var sequence = 1UL; sequence <= 35; sequence++)
+        {
+            log.Append(Batch(sequence, payloadBytes: 100 << 10), sequence);
+        }
+
+        Assert.Equal(3, disk.WriteBacks);
+    }
+
     [Fact]
     public void SteadyStateOfTheWriter_AllocatesNothing()
     {
