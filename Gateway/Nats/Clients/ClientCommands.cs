@@ -131,7 +131,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         }
 
         AcknowledgeIfVerbose();
-        var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(new PublishedMessage(Connection, command)) : DispatchWithHeaders(command);
+        var outcome = command.Headers.IsEmpty ? DispatchPlain(command) : DispatchWithHeaders(command);
         if (outcome.ReceiverCount == 0 && options.NoResponders && !command.ReplyTo.IsEmpty)
         {
             session.SendNoResponders(command.Subject, command.ReplyTo);
@@ -140,11 +140,34 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return session.Reader.Watch(outcome.MostPending);
     }
 
+    /// <summary>The message is made where it is passed. Returned by <see cref="MessageOf"/> it is copied, which takes a tenth of a small publish.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private PublishOutcome DispatchPlain(in PublishCommand command) => Connection.Dispatcher.Dispatch(new PublishedMessage
+    {
+        Publisher = Connection,
+        Subject = command.Subject,
+        ReplyTo = command.ReplyTo,
+        Payload = command.Payload,
+        HeaderSizeDigits = command.HeaderSizeDigits,
+        TotalSizeDigits = command.TotalSizeDigits,
+    });
+
+    private PublishedMessage MessageOf(in PublishCommand command) => new()
+    {
+        Publisher = Connection,
+        Subject = command.Subject,
+        ReplyTo = command.ReplyTo,
+        Headers = command.Headers,
+        Payload = command.Payload,
+        HeaderSizeDigits = command.HeaderSizeDigits,
+        TotalSizeDigits = command.TotalSizeDigits,
+    };
+
     /// <summary>Dispatches a message whose headers may ask for a span or a trace. Not inlined, so that plain publishes need not clear its locals.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private PublishOutcome DispatchWithHeaders(in PublishCommand command)
     {
-        var message = new PublishedMessage(Connection, command);
+        var message = MessageOf(command);
         var trace = PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time);
         if (trace is not null && !MayReport(trace))
         {
@@ -169,7 +192,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void ReportRefusal(in PublishCommand command)
     {
-        var message = new PublishedMessage(Connection, command);
+        var message = MessageOf(command);
         if (PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time) is { } trace && MayReport(trace))
         {
             trace.OnArrived(Connection, message.Subject, $"Permissions Violation for Publish to {GoQuote.Quote(message.Subject)}");

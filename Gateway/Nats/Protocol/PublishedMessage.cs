@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Protocol;
@@ -6,19 +5,6 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>One message on its way from a publisher to its receivers; a view over the publisher's buffer.</summary>
 public readonly ref struct PublishedMessage
 {
-    /// <summary>A client's publish. A constructor fills the message in place, where a method would copy it once more.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    internal PublishedMessage(IPublisher publisher, scoped in PublishCommand command)
-    {
-        Publisher = publisher;
-        Subject = command.Subject;
-        ReplyTo = command.ReplyTo;
-        Headers = command.Headers;
-        Payload = command.Payload;
-        HeaderSizeDigits = command.HeaderSizeDigits;
-        TotalSizeDigits = command.TotalSizeDigits;
-    }
-
     /// <summary>The sender of the message; null when the server itself published it.</summary>
     public IPublisher? Publisher { get; init; }
 
