@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Builds what a release page needs into artifacts/release: an archive for each system, the packages, the chart, the image, a list of
-# the libraries in it (SBOM), checksums, and notes from the changelog. Publishes nothing.
+# the libraries in it (SBOM), checksums, and notes from the changelog. Records Silo/Start.mibc for them first. Publishes nothing.
 #
-#   build/release.sh                         all of it; needs zip, helm, and Docker with buildx
-#   build/release.sh linux-x64 packages      only these parts: a system, packages, chart, image, sbom
+#   build/release.sh                         all of it; needs curl, zip, helm, and Docker with buildx
+#   build/release.sh linux-x64 packages      only these parts: profile, a system, packages, chart, image, sbom
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
 
 readonly OUT="$PWD/artifacts/release"
-readonly PARTS=(linux-x64 linux-arm64 osx-arm64 win-x64 packages chart image sbom)
+readonly PARTS=(profile linux-x64 linux-arm64 osx-arm64 win-x64 packages chart image sbom)
 readonly SBOM_TOOL=CycloneDX@6.3.1
 VERSION=$(dotnet msbuild Silo/Silo.csproj -getProperty:Version)
 WORK=$(mktemp -d)
@@ -22,6 +22,7 @@ fail() { printf '%s\n' "$*" >&2 && exit 1; }
 check() {
   [[ " ${PARTS[*]} " == *" $1 "* ]] || fail "There is no part $1. Allowed: ${PARTS[*]}"
   case $1 in
+    profile) command -v curl >/dev/null || fail "The profile needs curl." ;;
     win-*) command -v zip >/dev/null || fail "$1 needs zip." ;;
     chart) command -v helm >/dev/null || fail "The chart needs helm." ;;
     image) docker buildx inspect >/dev/null 2>&1 || fail "The image needs a running Docker with buildx." ;;
@@ -41,6 +42,7 @@ archive() {
 
 build() {
   case $1 in
+    profile) bench/Start/record.sh ;;
     packages) dotnet pack -c Release -p:RunAnalyzers=false -o "$OUT" -v quiet ;;
     chart) helm package deploy/helm/bayou --version "$VERSION" --app-version "$VERSION" --destination "$OUT" ;;
     image) docker buildx build --platform linux/amd64,linux/arm64 --tag "bayou:$VERSION" --output "type=oci,dest=$OUT/bayou-$VERSION-image.tar" . ;;
@@ -58,6 +60,7 @@ for part; do
   printf '== %s\n' "$part"
   build "$part"
 done
+[[ $* != profile ]] || exit 0
 (cd "$OUT" && sha256sum -- *) >"$WORK/SHA256SUMS"
 mv "$WORK/SHA256SUMS" "$OUT"
 awk '/^## / { sections++; next } sections == 1' CHANGELOG.md >"$OUT/NOTES.md"
