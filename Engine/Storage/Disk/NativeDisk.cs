@@ -44,7 +44,7 @@ internal static partial class NativeDisk
     /// <summary>posix_fadvise: drops a file's clean pages from the cache. Only advice, so the result is ignored.</summary>
     public static void DropCache(SafeFileHandle file) => _ = Advise(file, 0, 0, AdviceDontNeed);
 
-    /// <summary>sync_file_range: starts writing a file's dirty pages. Since it does not wait, it leaves errors of the disk for the next sync to report.</summary>
+    /// <summary>sync_file_range: starts writing a file's dirty pages. It does not wait, so errors of the disk are left for the next sync.</summary>
     public static void BeginWriteBack(SafeFileHandle file) => _ = SyncRange(file, 0, 0, WriteWithoutWaiting);
 
     /// <summary>fallocate: reserves the given bytes for a file; false if the file system cannot do that or is full.</summary>

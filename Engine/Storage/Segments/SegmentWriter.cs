@@ -11,7 +11,10 @@ namespace Bayou.Storage.Segments;
 /// </summary>
 internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
 {
-    /// <summary>A checkpoint syncs all segments at once, and the journal waits for the disk meanwhile. So each is sent on its way in pieces of this size.</summary>
+    /// <summary>
+    /// A checkpoint syncs all segments at once, and the journal waits for the disk meanwhile. So each is sent on its way in pieces of this size, except for
+    /// bursts, which are synced anyway.
+    /// </summary>
     private const int WriteBackBytes = 1 << 20;
 
     private XxHash128? _hash;
@@ -47,7 +50,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
                 throw new InvalidOperationException("The batches in memory are not those the segment lacks.");
             }
 
-            Write(segment, buffer.AsSpan(0, bytes));
+            Write(segment, buffer.AsSpan(0, bytes), isBurst: false);
         }
         finally
         {
@@ -77,7 +80,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
             }
 
             HasBursts = true;
-            Write(segment, buffer.AsSpan(0, bytes));
+            Write(segment, buffer.AsSpan(0, bytes), isBurst: true);
         }
         finally
         {
@@ -138,12 +141,12 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         _hashed = 0;
     }
 
-    private void Write(ChannelSegment segment, ReadOnlySpan<byte> bytes)
+    private void Write(ChannelSegment segment, ReadOnlySpan<byte> bytes, bool isBurst)
     {
         // The file may be longer, and is not cut: the journal may refer to early frames there.
         using var rental = files.Rent(segment.Key, create: segment.Written == 0 || segment.Fault is not null);
         rental.File.Write(bytes, segment.Written);
-        if (segment.Written / WriteBackBytes != (segment.Written + bytes.Length) / WriteBackBytes)
+        if (!isBurst && segment.Written / WriteBackBytes != (segment.Written + bytes.Length) / WriteBackBytes)
         {
             rental.File.BeginWriteBack();
         }
