@@ -78,11 +78,6 @@ public interface IDiskFile : IDisposable
     /// <summary>Returns when all that was written to this file, and its length, are durable.</summary>
     void Sync();
 
-    /// <summary>Has the system begin to put what was written on the disk, if it can. Promises nothing: a failure shows at the next sync.</summary>
-    void BeginWriteBack()
-    {
-    }
-
     /// <summary>Cuts the file, or extends it by a hole.</summary>
     void SetLength(long length);
 

@@ -201,8 +201,6 @@ public sealed class DeferredDisk(long capacityBytes, Func<Action<IDisk>, IDisk> 
 
         public void Sync() => _current.Sync();
 
-        public void BeginWriteBack() => _current.BeginWriteBack();
-
         public void SetLength(long length)
         {
             using var hold = disk.Hold();

@@ -45,8 +45,6 @@ internal sealed class GuardedDiskFile(IDiskFile file, GuardedDisk disk) : IDiskF
         }
     }
 
-    public void BeginWriteBack() => file.BeginWriteBack();
-
     public void SetLength(long length) => disk.Guard(() => file.SetLength(length));
 
     public void Extend(long length) => disk.Guard(() => file.Extend(length));

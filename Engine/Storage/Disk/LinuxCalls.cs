@@ -9,8 +9,6 @@ internal sealed class LinuxCalls : SystemCalls
 
     public override void SyncDirectory(string path) => NativeDisk.SyncDirectory(path);
 
-    public override void BeginWriteBack(SafeFileHandle file) => NativeDisk.BeginWriteBack(file);
-
     public override bool TryLock(SafeFileHandle file) => NativeDisk.TryLock(file);
 
     public override bool IsFull(int error) => NativeDisk.IsFull(error);

@@ -17,7 +17,6 @@ internal static partial class NativeDisk
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
     private const int AdviceDontNeed = 4;
-    private const int WriteWithoutWaiting = 2;
 
     private static readonly int OpenDirect = OpenReadWrite | KernelNumbers.Direct(RuntimeInformation.ProcessArchitecture);
 
@@ -43,9 +42,6 @@ internal static partial class NativeDisk
 
     /// <summary>posix_fadvise: drops a file's clean pages from the cache. Only advice, so the result is ignored.</summary>
     public static void DropCache(SafeFileHandle file) => _ = Advise(file, 0, 0, AdviceDontNeed);
-
-    /// <summary>sync_file_range: starts writing a file's dirty pages. It does not wait, so errors of the disk are left for the next sync.</summary>
-    public static void BeginWriteBack(SafeFileHandle file) => _ = SyncRange(file, 0, 0, WriteWithoutWaiting);
 
     /// <summary>fallocate: reserves the given bytes for a file; false if the file system cannot do that or is full.</summary>
     public static bool TryAllocate(SafeFileHandle file, long bytes) => Allocate(file, 0, 0, bytes) == 0;
@@ -89,9 +85,6 @@ internal static partial class NativeDisk
 
     [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
     private static partial int FileSystemSync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "sync_file_range")]
-    private static partial int SyncRange(SafeFileHandle file, long offset, long length, int flags);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int Advise(SafeFileHandle file, long offset, long length, int advice);

@@ -64,8 +64,6 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         }
     }
 
-    public void BeginWriteBack() => SystemCalls.Current.BeginWriteBack(handle);
-
     public void SetLength(long length)
     {
         try

@@ -27,11 +27,6 @@ internal abstract class SystemCalls
     /// <summary>Opens a file bypassing the system's cache; null on any failure, including a missing file.</summary>
     public virtual SafeFileHandle? TryOpenUnbuffered(string path) => null;
 
-    /// <inheritdoc cref="IDiskFile.BeginWriteBack"/>
-    public virtual void BeginWriteBack(SafeFileHandle file)
-    {
-    }
-
     /// <summary>Renames a file, replacing any file of the target name, even if open.</summary>
     public virtual void Rename(string source, string target) => File.Move(source, target, overwrite: true);
 

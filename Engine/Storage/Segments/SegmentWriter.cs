@@ -11,12 +11,6 @@ namespace Bayou.Storage.Segments;
 /// </summary>
 internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
 {
-    /// <summary>
-    /// A checkpoint syncs all segments at once, and the journal waits for the disk meanwhile. So each is sent on its way in pieces of this size, except for
-    /// bursts, which are synced anyway.
-    /// </summary>
-    private const int WriteBackBytes = 1 << 20;
-
     private XxHash128? _hash;
     private long _hashed;
 
@@ -50,7 +44,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
                 throw new InvalidOperationException("The batches in memory are not those the segment lacks.");
             }
 
-            Write(segment, buffer.AsSpan(0, bytes), isBurst: false);
+            Write(segment, buffer.AsSpan(0, bytes));
         }
         finally
         {
@@ -80,7 +74,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
             }
 
             HasBursts = true;
-            Write(segment, buffer.AsSpan(0, bytes), isBurst: true);
+            Write(segment, buffer.AsSpan(0, bytes));
         }
         finally
         {
@@ -141,15 +135,11 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         _hashed = 0;
     }
 
-    private void Write(ChannelSegment segment, ReadOnlySpan<byte> bytes, bool isBurst)
+    private void Write(ChannelSegment segment, ReadOnlySpan<byte> bytes)
     {
         // The file may be longer, and is not cut: the journal may refer to early frames there.
         using var rental = files.Rent(segment.Key, create: segment.Written == 0 || segment.Fault is not null);
         rental.File.Write(bytes, segment.Written);
-        if (!isBurst && segment.Written / WriteBackBytes != (segment.Written + bytes.Length) / WriteBackBytes)
-        {
-            rental.File.BeginWriteBack();
-        }
 
         // Small channels never get a hasher; the whole segment is hashed from the file when it is sealed.
         if (segment.Written == 0)

@@ -17,7 +17,7 @@ namespace Bayou.ProcessTests.Tracing;
 public sealed partial class DiskCallSitesTests
 {
     private const string Channel = "sites";
-    private const string Calls = "pwrite64,pwritev,fdatasync,fsync,syncfs,msync";
+    private const string Calls = "pwrite64,pwritev,fdatasync,fsync,syncfs,sync_file_range,msync";
 
     /// <summary>Size of a message of which five make the journal grow, and 17 fill a segment.</summary>
     private const int LargeBytes = 1_000_000;

@@ -12,9 +12,6 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
     /// <summary>Whether writes are dropped, so that a test can measure the cost of the store itself.</summary>
     public bool IsSilent { get; set; }
 
-    /// <summary>How often a file was told to begin its write-back.</summary>
-    public int WriteBacks { get; private set; }
-
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -74,8 +71,6 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
                 file.Sync();
             }
         }
-
-        public void BeginWriteBack() => disk.WriteBacks++;
 
         public void SetLength(long length) => file.SetLength(length);
 

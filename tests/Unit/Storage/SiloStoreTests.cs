@@ -250,21 +250,6 @@ public sealed class SiloStoreTests
     }
 
     [Fact]
-    public void Segment_BeginsItsWriteBackWithEachMebibyte()
-    {
-        using var disk = new FaultyDisk(new MemoryDisk());
-        using var store = Open(disk, new StorageOptions());
-        var log = store.OpenLog(Orders);
-
-        for (var sequence = 1UL; sequence <= 35; sequence++)
-        {
-            log.Append(Batch(sequence, payloadBytes: 100 << 10), sequence);
-        }
-
-        Assert.Equal(3, disk.WriteBacks);
-    }
-
-    [Fact]
     public void SteadyStateOfTheWriter_AllocatesNothing()
     {
         using var disk = new FaultyDisk(new MemoryDisk());
