@@ -27,9 +27,6 @@ public readonly struct CompressedBatch
     /// <summary>LZ4 needs a byte for each 255 bytes of a match, so a greater length is damage.</summary>
     private const int BestRatio = 256;
 
-    /// <summary>Batches so far, counted only until <see cref="Hurry"/> is done. A count that a race loses does no harm.</summary>
-    private static int s_batches;
-
     private CompressedBatch(ReadOnlyMemory<byte> bytes) => Bytes = bytes;
 
     public ReadOnlyMemory<byte> Bytes { get; }
@@ -45,7 +42,6 @@ public readonly struct CompressedBatch
         try
         {
             compressed = default;
-            Hurry(batch, scratch);
             if (room <= 0 || LZ4Codec.Encode(batch[HeaderBytes..], scratch.AsSpan(0, room)) is not (> 0 and var length))
             {
                 return false;
@@ -82,24 +78,5 @@ public readonly struct CompressedBatch
         batch = default;
         return LZ4Codec.Decode(Bytes.Span[ContentOffset..], plain.AsSpan(HeaderBytes)) == plain.Length - HeaderBytes
             && RecordBatch.TryRead(plain, out batch) == RecordBatchError.None;
-    }
-
-    /// <summary>
-    /// After the thousand calls that the server allows it, the runtime profiles a method for another thousand. The compressor then takes three times as long,
-    /// and a thousand batches can be 64 MB. Short calls get it through that time in a few batches.
-    /// </summary>
-    private static void Hurry(ReadOnlySpan<byte> batch, Span<byte> scratch)
-    {
-        const int FirstBatch = 1000;
-        const int LastBatch = 1400;
-        const int Calls = 16;
-        const int SampleBytes = 128;
-        if (s_batches < LastBatch && ++s_batches > FirstBatch)
-        {
-            for (var start = 0; start < Calls * SampleBytes && start + SampleBytes <= batch.Length; start += SampleBytes)
-            {
-                LZ4Codec.Encode(batch.Slice(start, SampleBytes), scratch);
-            }
-        }
     }
 }
