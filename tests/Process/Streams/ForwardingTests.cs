@@ -449,6 +449,7 @@ public sealed class ForwardingTests : IAsyncDisposable
 
         var subjects = await UntilAsync(ReadSubjectsAsync, static subjects => subjects.Contains("LOGS.>"));
         Assert.Contains("SALES.>", subjects);
+        await shop[0].WaitForLogAsync("has other subjects");
         await SellAsync(tills[1], 1, 1);
         await ExpectAsync(centre, tills[0], 1);
 
