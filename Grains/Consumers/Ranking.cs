@@ -1,6 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 
 namespace Bayou.Grains.Consumers;
 
@@ -99,20 +97,9 @@ internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
         _heap[place] = entry;
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Tidy()
     {
-        var entries = CollectionsMarshal.AsSpan(_heap);
-        var kept = 0;
-        foreach (var entry in entries)
-        {
-            if (isCurrent(entry.Item, entry.Number))
-            {
-                entries[kept++] = entry;
-            }
-        }
-
-        CollectionsMarshal.SetCount(_heap, kept);
+        _heap.RemoveAll(entry => !isCurrent(entry.Item, entry.Number));
         for (var place = (_heap.Count / 2) - 1; place >= 0; place--)
         {
             Sink(place, _heap[place]);
