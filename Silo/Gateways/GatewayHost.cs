@@ -60,6 +60,7 @@ internal static class GatewayHost
         }
         else
         {
+            builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, SiloRedialer>();
             builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
         }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Hosting;
 using Bayou.TestKit;
 using Bayou.TestKit.Stan;
@@ -12,6 +13,9 @@ namespace Bayou.ClusterTests.Topology;
 public sealed class LockedPortTests
 {
     private const string Password = "between-servers";
+
+    /// <summary>One to two seconds pass between later tries of a route, and a call waits for ten.</summary>
+    private const int RefusalsWhileCallsMove = 9;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -39,6 +43,47 @@ public sealed class LockedPortTests
 
         Assert.Contains("->> [CONNECT", cluster.Logs, StringComparison.Ordinal);
         Assert.DoesNotContain(Password, cluster.Logs, StringComparison.Ordinal);
+    }
+
+    /// <summary>Until it does, the server holds back the answers of its grains to that gateway.</summary>
+    [Fact]
+    public async Task Gateway_connects_again_to_a_server_that_had_refused_its_new_password()
+    {
+        const string newPassword = "renewed", connected = "Recorded opened connection";
+        using var directory = new TemporaryDirectory();
+        await using var cluster = await ServerCluster.StartAsync(directory.Path, [.. ((string[])["a", "b", "c", "g"]).Select(static name => new NodeSettings
+        {
+            Name = name,
+            HasNatsFile = true,
+            IsGateway = name == "g",
+            RoutePassword = Password,
+            OtherRoutePassword = name is "a" or "b" ? newPassword : null,
+            More = $"server_tags: [{name}]",
+            Flags = name is "c" or "g" ? ["-D"] : [],
+        })]);
+        var (server, gateway) = (cluster["c"], cluster["g"]);
+        await server.Process.WaitForLogAsync(connected);
+        await using var client = await ServerCluster.ConnectAsync(gateway);
+        using var created = await StreamApi.AskAsync(client, "STREAM.CREATE.S", new { name = "S", placement = new { tags = (string[])["c"] } });
+
+        var closing = server.Process.WaitForNewLogAsync("Recorded closed socket");
+        cluster.Configure(gateway, static node => node with { RoutePassword = newPassword });
+        gateway.Process.Reload();
+        await closing;
+
+        // Calls that were lost with the connection time out meanwhile, and move to the other servers. So none of them opens the next one.
+        for (var refusals = 0; refusals < RefusalsWhileCallsMove; refusals++)
+        {
+            await gateway.Process.WaitForNewLogAsync("Trying to connect to route");
+        }
+
+        var connecting = server.Process.WaitForNewLogAsync(connected);
+        cluster.Configure(server, static node => node with { OtherRoutePassword = newPassword });
+        server.Process.Reload();
+
+        await connecting;
+        using var info = await StreamApi.AskAsync(client, "STREAM.INFO.S", request: null);
+        Assert.Equal("c", info.RootElement.GetProperty("cluster").GetProperty("leader").GetString());
     }
 
     private static NodeSettings WithPorts(NodeSettings node, int peer, int silo, int gateway) =>
