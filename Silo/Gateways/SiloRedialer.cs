@@ -5,7 +5,7 @@ namespace Bayou.Silo.Gateways;
 
 /// <summary>
 /// Keeps a gateway's Orleans client connected to each of its silos. A silo whose connection to a gateway has closed holds back all answers and deliveries for
-/// it for a minute or two, until it connects again. But Orleans connects only for a call, and has moved all calls to the other silos by then.
+/// it, and drops them unless it connects again within seconds. But Orleans connects only for a call, and has moved all calls to the other silos by then.
 /// </summary>
 internal sealed class SiloRedialer(IServiceProvider services, IGatewayListProvider silos, TimeProvider time) : ILifecycleParticipant<IClusterClientLifecycle>
 {

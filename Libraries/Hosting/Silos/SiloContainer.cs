@@ -134,7 +134,13 @@ internal static class SiloContainer
         }
 
         silo.Configure<SiloOptions>(named => named.SiloName = options.Peers!.NodeId);
-        silo.Configure<SiloMessagingOptions>(messaging => messaging.ResponseTimeout = options.Streaming.Calls.Timeout);
+        silo.Configure<SiloMessagingOptions>(messaging =>
+        {
+            messaging.ResponseTimeout = options.Streaming.Calls.Timeout;
+
+            // For up to twice this time a silo holds back all that is for a gateway whose connection has closed. Then it sends through the other silos.
+            messaging.ClientDropTimeout = options.Streaming.Calls.Timeout / 4;
+        });
         silo.Configure<ClusterMembershipOptions>(static membership =>
         {
             membership.ProbeTimeout = ProbeTimeout;

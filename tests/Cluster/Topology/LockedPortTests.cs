@@ -45,9 +45,9 @@ public sealed class LockedPortTests
         Assert.DoesNotContain(Password, cluster.Logs, StringComparison.Ordinal);
     }
 
-    /// <summary>Until it does, the server holds back the answers of its grains to that gateway.</summary>
+    /// <summary>A server holds back its answers to a gateway whose connection has closed, until it forgets the gateway or that connects again.</summary>
     [Fact]
-    public async Task Gateway_connects_again_to_a_server_that_had_refused_its_new_password()
+    public async Task Server_that_refuses_a_gateways_new_password_answers_through_the_others_and_is_called_again_after_its_reload()
     {
         const string newPassword = "renewed", connected = "Recorded opened connection";
         using var directory = new TemporaryDirectory();
@@ -66,10 +66,11 @@ public sealed class LockedPortTests
         await using var client = await ServerCluster.ConnectAsync(gateway);
         using var created = await StreamApi.AskAsync(client, "STREAM.CREATE.S", new { name = "S", placement = new { tags = (string[])["c"] } });
 
-        var closing = server.Process.WaitForNewLogAsync("Recorded closed socket");
+        var forgetting = server.Process.WaitForNewLogAsync("after disconnect with no reconnect");
         cluster.Configure(gateway, static node => node with { RoutePassword = newPassword });
         gateway.Process.Reload();
-        await closing;
+        Assert.Contains(", 00:00:", await forgetting, StringComparison.Ordinal);
+        Assert.Equal("c", await FindLeaderAsync());
 
         // Calls that were lost with the connection time out meanwhile, and move to the other servers. So none of them opens the next one.
         for (var refusals = 0; refusals < RefusalsWhileCallsMove; refusals++)
@@ -82,8 +83,13 @@ public sealed class LockedPortTests
         server.Process.Reload();
 
         await connecting;
-        using var info = await StreamApi.AskAsync(client, "STREAM.INFO.S", request: null);
-        Assert.Equal("c", info.RootElement.GetProperty("cluster").GetProperty("leader").GetString());
+        Assert.Equal("c", await FindLeaderAsync());
+
+        async Task<string?> FindLeaderAsync()
+        {
+            using var info = await StreamApi.AskAsync(client, "STREAM.INFO.S", request: null);
+            return info.RootElement.GetProperty("cluster").GetProperty("leader").GetString();
+        }
     }
 
     private static NodeSettings WithPorts(NodeSettings node, int peer, int silo, int gateway) =>

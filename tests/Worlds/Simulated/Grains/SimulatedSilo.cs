@@ -14,9 +14,6 @@ internal sealed class SimulatedSilo : GrainNode, IHostedService
     /// <summary>Orleans' timeout for its own messages.</summary>
     private static readonly TimeSpan SystemTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a silo keeps the calls for a client that has gone.</summary>
-    private static readonly TimeSpan ClientDropTimeout = TimeSpan.FromMinutes(1);
-
     private bool _hasJoined;
 
     public SimulatedSilo(SimulatedOrleans world, IPAddress machine, VirtualProcess process, IServiceProvider services, ILocalSiloDetails details)
@@ -46,6 +43,9 @@ internal sealed class SimulatedSilo : GrainNode, IHostedService
     public GrainDirectory Directory { get; set; } = new();
 
     public bool TakesClients => IsOpen && _hasJoined;
+
+    /// <summary>How long a silo keeps the calls for a client that has gone.</summary>
+    private TimeSpan ClientDropTimeout => Services.Read<SiloMessagingOptions>().ClientDropTimeout;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
