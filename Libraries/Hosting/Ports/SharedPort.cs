@@ -18,7 +18,7 @@ internal sealed class SharedPort(
     public IConnectionListener Open(IPEndPoint address)
     {
         var port = new PeerPort(address, network, time, logger);
-        var routes = new SocketListener(port.Endpoint, socket => new RouteContext(socket, buffers), port);
+        var routes = new SocketListener(port.Endpoint, socket => new RouteContext(socket, buffers), time, port);
         port.Start(caller => authenticator.Sort(caller, routes.Take, HandOn));
         return routes;
     }

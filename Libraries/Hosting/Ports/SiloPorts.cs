@@ -3,6 +3,7 @@ using Bayou.Links;
 using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 
 namespace Bayou.Hosting.Ports;
 
@@ -10,6 +11,7 @@ namespace Bayou.Hosting.Ports;
 internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
 {
     private readonly SiloSockets _sockets;
+    private readonly TimeProvider _time;
     private readonly Entrance _silos;
     private readonly Entrance _gateways;
     private readonly List<IPort> _reserved = [];
@@ -27,7 +29,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, PortAuthenticator authenticator, INetwork network,
         TimeProvider time, ILogger<SiloPorts> logger)
     {
-        _sockets = sockets;
+        (_sockets, _time) = (sockets, time);
         _silos = new Entrance(Open("silos (bayou.silo_port)", silos), PortUse.Silo, authenticator);
         _gateways = new Entrance(Open("gateways (bayou.gateway_port)", gateways), PortUse.Gateway, authenticator);
 
@@ -51,7 +53,8 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        var listener = new SocketListener(endpoint, _sockets.Open);
+        // A silo that joins accepts late. If it took a gateway's abandoned call after the present one, it would take the gateway for gone.
+        var listener = new SocketListener(endpoint, _sockets.Open, _time) { Patience = ConnectionOptions.DEFAULT_OPENCONNECTION_TIMEOUT };
         (endpoint.Equals(Silo) ? _silos : _gateways).Listener = listener;
         return new(listener);
     }
