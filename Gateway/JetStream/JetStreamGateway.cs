@@ -77,6 +77,7 @@ public sealed class JetStreamGateway : IDisposable
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System)
         {
             RequestTimeout = streaming.RequestTimeout,
+            Ready = Ready,
             Streams = { Standing = standing },
         };
         Receivers = new AccountReceivers(Find);

@@ -42,7 +42,11 @@ internal sealed class GatewayStreaming(
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));
         gateway.Serve();
-        jetStream?.Serve();
+        if (jetStream is not null)
+        {
+            jetStream.Serve();
+            await jetStream.Ready.WaitAsync(cancellationToken);
+        }
     }
 
     private async Task StopAsync()

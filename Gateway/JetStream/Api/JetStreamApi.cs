@@ -106,6 +106,9 @@ internal sealed partial class JetStreamApi
     /// <inheritdoc cref="StreamingOptions.RequestTimeout"/>
     public required TimeSpan RequestTimeout { get; init; }
 
+    /// <summary>Requests wait for this. Until the catalog has heard from its cluster, they would be judged as on a server alone and without streams.</summary>
+    public required Task Ready { get; init; }
+
     public StreamRequests Streams { get; }
 
     public ConsumerRequests Consumers { get; }
@@ -279,7 +282,8 @@ internal sealed partial class JetStreamApi
 
     /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
     private Task<ApiReply?> HandleAsync(ApiCall call, string replyTo) =>
-        ApiSubject.Parse(call.Subject) is not { } request ? Task.FromResult<ApiReply?>(ApiReply.Status("503"))
+        !Ready.IsCompleted ? HandleEarlyAsync(GetsReadyAsync(), call, replyTo)
+        : ApiSubject.Parse(call.Subject) is not { } request ? Task.FromResult<ApiReply?>(ApiReply.Status("503"))
         : SuperCluster is { } cluster && Streams.Account.AreAllowed && !call.NeedsHigherLevel ? RouteAsync(cluster, request, call, replyTo)
         : HandleHereAsync(request, call, replyTo);
 
@@ -345,6 +349,12 @@ internal sealed partial class JetStreamApi
         !Streams.Account.AreAllowed ? ApiErrors.NotEnabledForAccount
         : call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel
         : RequestBodies.Check(operation, call.Body, _isStrict);
+
+    private async Task<bool> GetsReadyAsync()
+    {
+        await Ready.WaitAsync(TimerRange.Fit(RequestTimeout), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Ready.IsCompleted;
+    }
 
     private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
         await held ? await HandleAsync(call, replyTo)

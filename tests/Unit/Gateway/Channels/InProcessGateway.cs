@@ -38,7 +38,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
 
     /// <param name="cluster">Answers the API's calls in place of <see cref="Streams"/>.</param>
     /// <param name="requestTimeout">Null for the default.</param>
-    public InProcessGateway(IGrainFactory? cluster = null, TimeSpan? requestTimeout = null)
+    /// <param name="waitsForCatalog">Whether requests wait until the test has <see cref="Catalog"/> follow the cluster.</param>
+    public InProcessGateway(IGrainFactory? cluster = null, TimeSpan? requestTimeout = null, bool waitsForCatalog = false)
     {
         var services = new ServiceCollection();
         services.AddLogging();
@@ -71,6 +72,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
             NullLogger.Instance)
         {
             RequestTimeout = requestTimeout ?? new StreamingOptions().RequestTimeout,
+            Ready = waitsForCatalog ? Catalog.Known : Task.CompletedTask,
         };
         Api.Offer(service, InterestScope.OwnClients);
 

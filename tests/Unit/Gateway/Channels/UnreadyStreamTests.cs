@@ -62,6 +62,20 @@ public sealed class UnreadyStreamTests
         Assert.NotNull(catalog.Find("S"));
     }
 
+    /// <summary>Until then it would take itself for a server alone, and refuse replicas for good.</summary>
+    [Fact]
+    public async Task Request_WaitsUntilTheGatewayKnowsItsCluster()
+    {
+        await using var gateway = GatewayOf(serverCount: 3, waitsForCatalog: true, Named("S"));
+        using var catalog = gateway.Catalog;
+        var creating = gateway.Api.RequestAsync("STREAM.CREATE.S", """{"name":"S","num_replicas":3}"""u8.ToArray());
+
+        _ = catalog.FollowAsync();
+
+        // The cluster has answered, which has this stream with one replica.
+        Assert.Contains("already in use", Encoding.UTF8.GetString(await creating.WaitAsync(Timeouts.Long, Cancellation)), StringComparison.Ordinal);
+    }
+
     private static StreamSettings Named(string name) => new()
     {
         Name = name,
@@ -73,7 +87,9 @@ public sealed class UnreadyStreamTests
     };
 
     /// <summary>A gateway whose cluster has these streams, and tells the catalog of them once.</summary>
-    private static InProcessGateway GatewayOf(params StreamSettings[] streams)
+    private static InProcessGateway GatewayOf(params StreamSettings[] streams) => GatewayOf(serverCount: 1, waitsForCatalog: false, streams);
+
+    private static InProcessGateway GatewayOf(int serverCount, bool waitsForCatalog, params StreamSettings[] streams)
     {
         var watchCount = 0;
         var grain = Fake.Of<IStreamsGrain>((method, arguments) => method switch
@@ -81,10 +97,10 @@ public sealed class UnreadyStreamTests
             nameof(IStreamsGrain.FindAsync) => Task.FromResult(Array.Find(streams, stream => stream.Name == (string)arguments[0]!)),
             nameof(IStreamsGrain.CreateAsync) => Task.FromResult(new StreamChange(StreamOutcome.Exists, streams[0])),
             nameof(IStreamsGrain.WatchAsync) when watchCount++ == 0 =>
-                Task.FromResult(new CatalogUpdate(1, streams, IsComplete: true, streams.Length, 1, 4, null)),
+                Task.FromResult(new CatalogUpdate(1, streams, IsComplete: true, streams.Length, serverCount, 4, null)),
             nameof(IStreamsGrain.WatchAsync) => (object)new TaskCompletionSource<CatalogUpdate>().Task,
             _ => throw new NotSupportedException(method),
         });
-        return new InProcessGateway(Fake.Of<IGrainFactory>((_, _) => grain));
+        return new InProcessGateway(Fake.Of<IGrainFactory>((_, _) => grain), Timeouts.Long, waitsForCatalog);
     }
 }
