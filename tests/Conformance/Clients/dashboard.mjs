@@ -97,7 +97,7 @@ await page.getByLabel("Key", { exact: true }).fill("colour");
 await answer("Next");
 await page.getByLabel("Value").fill("red");
 await answer("Store");
-await page.getByLabel("Keys").fill("colour");
+await page.getByLabel("Keys", { exact: true }).fill("colour");
 await page.getByRole("button", { name: "Show" }).click();
 await row("k.1").first().waitFor({ state: "detached" });
 await look("keys");

@@ -102,7 +102,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await ChangeAsync("SET default_transaction_read_only = on");
         using var directory = new TemporaryDirectory();
         await using var server = ServerProcess.Begin(Launch(directory, $"{database.ConnectionString};Username=keeper", "-ft_group", "pair"));
-        await server.WaitForLogAsync("cannot take the channels over: 25006");
+        await server.WaitForLogAsync("cannot take the store over: 25006");
         await ChangeAsync("SET default_transaction_read_only = off");
         await server.WaitForLogAsync(Ready);
 

@@ -37,7 +37,10 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 
         // .NET notes types and methods when they are first used, and metrics their first hundred sets of labels.
         ("System.Reflection.", 1000), ("System.RuntimeType", 1000), ("System.Signature", 1000), ("System.Threading.ContextCallback", 100),
-        ("System.String", 1000), ("TagStorage", 200), ("Generic.KeyValuePair", 200),
+        ("TagStorage", 200), ("Generic.KeyValuePair", 200),
+
+        // Over a thousand strings come once, whether there are 200 rounds or 2,000. One for each of the 2,000 is still above the limit.
+        ("System.String", 1800),
     ];
 
     private readonly TemporaryDirectory _directory = new();
