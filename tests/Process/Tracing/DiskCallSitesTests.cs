@@ -17,6 +17,7 @@ namespace Bayou.ProcessTests.Tracing;
 public sealed partial class DiskCallSitesTests
 {
     private const string Channel = "sites";
+    private const string Note = "CREATED";
     private const string Calls = "pwrite64,pwritev,fdatasync,fsync,syncfs,sync_file_range,msync";
 
     /// <summary>Size of a message of which five make the journal grow, and 17 fill a segment.</summary>
@@ -41,6 +42,20 @@ public sealed partial class DiskCallSitesTests
         await RequireStoredAsync(data, acknowledged);
     }
 
+    /// <summary>No message depends on this file, and a server must start on a full disk too.</summary>
+    [Theory]
+    [InlineData("pwrite64")]
+    [InlineData("fdatasync")]
+    public async Task Failure_of_the_note_of_a_new_store_is_logged_and_leaves_no_note(string call)
+    {
+        using var directory = new TemporaryDirectory();
+        var data = directory.File("data");
+        var note = Path.Combine(data, Note);
+        await using var server = await ServerProcess.StartAsync(Strace.FailStarting(data, directory.File("trace"), call, note, 1));
+        await server.WaitForLogAsync($"{Note} cannot be written");
+        Assert.False(File.Exists(note));
+    }
+
     [Fact]
     public async Task Every_write_and_sync_of_a_whole_life_is_of_a_kind_that_was_made_to_fail()
     {
@@ -60,7 +75,7 @@ public sealed partial class DiskCallSitesTests
                 .Where(call => call.File.StartsWith(data, StringComparison.Ordinal))
                 .Select(call => DiskCallSite.KindOf(call.Name, call.File[data.Length..].TrimStart('/')))
                 .Except(DiskCallSite.All.Select(static site => DiskCallSite.KindOf(site.Call, site.File)))
-                .Except(ofOverlays)
+                .Except([.. ofOverlays, $"pwrite64 of {Note}", $"fdatasync of {Note}"])
                 .Order(StringComparer.Ordinal),
         ];
         Assert.Empty(missing);
