@@ -47,6 +47,9 @@ public sealed class OperatorTests : IDisposable
             var spare = $$"""{"name":"SPARE","num_replicas":{{count}} }""";
             await Eventually.HoldsAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.SPARE", spare))?.TryGetProperty("error", out _) == false);
             await history.RunAsync(client, steps: 200);
+
+            // The limit is reached only now, since nats-server 2.9 counts the history's repeated creation against it.
+            await client.CreateStreamAsync("LAST");
             ofNats = await new Observation(client, "signed").OfStreamsAsync();
         }
 
@@ -68,7 +71,7 @@ public sealed class OperatorTests : IDisposable
 
     private async Task PushAccountAsync(ServerProcess server)
     {
-        var streams = RandomHistory.StreamCount + 1;
+        var streams = RandomHistory.StreamCount + 2;
         var limits = new { subs = -1, data = -1, payload = -1, conn = -1, mem_storage = -1, disk_storage = 100 << 20, streams, consumer = -1 };
         var jwt = _operator.SignAccount(new { limits });
         await using var admin = await ConnectAsync(server, _system);

@@ -99,6 +99,9 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
 
     private static string KeyOf(string consumer, NatsMessage delivery) => $"{consumer} {Observation.SequenceOf(delivery)}";
 
+    private static async Task<bool> HasAsync(NatsConnection client, string stream, long sequence) =>
+        (await client.TryAsync($"$JS.API.STREAM.MSG.GET.{stream}", $$"""{"seq":{{sequence}} }"""))?.TryGetProperty("message", out _) == true;
+
     private async Task PutAsync(NatsConnection client, string verb, string name, string? limits = null)
     {
         limits ??= isEncrypted && name == "SMALL" ? ",\"max_bytes\":127000,\"max_msgs\":20" : Array.Find(Streams, stream => stream.Name == name).Settings;
@@ -206,9 +209,11 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
         }
 
         var sequence = _random.NextInt64(state.Number("first_seq"), state.Number("last_seq") + 1);
+        var kept = Math.Max(1, (sequence + state.Number("first_seq")) / 2);
         var (request, body) = _random.Next(12) switch
         {
-            0 => ("PURGE", $$"""{"seq":{{Math.Max(1, (sequence + state.Number("first_seq")) / 2)}} }"""),
+            // nats-server 2.9 shows a deleted message again if a purge ends just before it.
+            0 when !Site.IsNats29 || await HasAsync(client, stream, kept) => ("PURGE", $$"""{"seq":{{kept}} }"""),
             1 => ("PURGE", $$"""{"filter":"{{stream}}.{{_random.Next(5)}}","keep":3}"""),
             2 when stream == "JOBS" => ("PURGE", ""),
             _ => ("MSG.DELETE", $$"""{"seq":{{sequence}},"no_erase":{{(_random.Next(2) == 0 || Site.MishandlesErasure ? "true" : "false")}} }"""),

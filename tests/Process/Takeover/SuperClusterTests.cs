@@ -99,7 +99,11 @@ public sealed class SuperClusterTests : IAsyncDisposable
                 && replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean()) == 1);
             Assert.Equal(region, (await client.AskJetStreamAsync($"STREAM.INFO.{region}")).GetProperty("cluster").GetProperty("name").GetString());
             Assert.Equal(3, (await client.StoreAsync($"{region}.a", "third")).Number("seq"));
-            Assert.Equal(["second", "third"], (await client.PullAsync(region, "worker", 2)).Select(static message => message.Text));
+
+            // A pull that waits: between regions no later answer shows that a pull has ended.
+            var inbox = client.Subscribe(UniqueName.Inbox());
+            client.Publish($"$JS.API.CONSUMER.MSG.NEXT.{region}.worker", "2"u8, inbox.Subject);
+            Assert.Equal(("second", "third"), ((await inbox.NextAsync()).Text, (await inbox.NextAsync()).Text));
         }
     }
 
