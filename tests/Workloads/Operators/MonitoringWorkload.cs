@@ -71,7 +71,9 @@ public sealed class MonitoringWorkload(World world) : Workload(world)
                 await RequireAsync(hands, $"{PathOf(page)} through the client port", () => AskAsync(hands.Site, page));
             }
 
-            if (Contents.Contains(PathOf(page)) && await HttpAnswer.GetAsync(World, server, page, logsIn: false) is { Status: HttpAnswer.Ok })
+            // On processes the caller is on the server's machine, and needs no login.
+            if (World.Stage.IsSimulated && Contents.Contains(PathOf(page))
+                && await HttpAnswer.GetAsync(World, server, page, logsIn: false) is { Status: HttpAnswer.Ok })
             {
                 Ledger.Report($"monitoring: {PathOf(page)} is served without a login", $"{server}");
             }
