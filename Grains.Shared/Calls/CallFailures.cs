@@ -6,6 +6,8 @@ namespace Bayou.Grains.Shared.Calls;
 /// <summary>The one place that says what an exception of a grain call or a replica means. No other code lists these exceptions.</summary>
 public static class CallFailures
 {
+    private const string ForgottenGateway = "Unable to find an IGrainContextActivatorProvider for grain type sys.client";
+
     /// <summary>The outcome of the call that ended with this exception; null if the exception is not that of a failed call, such as a bug's.</summary>
     public static CallOutcome? OutcomeOf(Exception exception) => exception switch
     {
@@ -16,6 +18,9 @@ public static class CallFailures
 
         // Orleans has turned the message away before it reached a grain.
         OrleansMessageRejectionException or GatewayTooBusyException => CallOutcome.NotDone,
+
+        // The call was passed to a silo that has forgotten the gateway, and has taken its id for that of a grain.
+        InvalidOperationException { Message: ForgottenGateway } => CallOutcome.NotDone,
 
         // This includes the plain exception that Orleans throws for a failed placement or a failed write of state.
         OrleansException or TimeoutException => CallOutcome.Unknown,

@@ -116,6 +116,12 @@ public sealed class LeaderCallsTests
             ],
             CallFailures.OutcomeOf));
 
+    /// <summary>The text is that of Orleans 10.4.2, seconds after a gateway process was killed.</summary>
+    [Fact]
+    public void CallToAGatewayThatASiloHasForgotten_IsNotDone() => Assert.Equal(
+        CallOutcome.NotDone,
+        CallFailures.OutcomeOf(new InvalidOperationException("Unable to find an IGrainContextActivatorProvider for grain type sys.client")));
+
     private static TimeProvider WithoutPauses(TimeProvider time) => new CallTimes { FirstPause = TimeSpan.Zero }.AttachTo(time);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
