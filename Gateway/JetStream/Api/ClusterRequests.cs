@@ -62,7 +62,12 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     private async Task<object> HandleInTimeAsync(ApiOperation operation, Func<Task<object>> handle, int hops)
     {
-        using var deadline = system.BeginDeadline(operation, timeLeft: hops > 0 ? JetStreamApi.ForwardTimeout : null);
+        if (await system.WaitUntilReadyAsync(hops > 0 ? JetStreamApi.ForwardTimeout : null) is not { } timeLeft)
+        {
+            return ApiErrors.ClusterNotAvail;
+        }
+
+        using var deadline = system.BeginDeadline(operation, timeLeft);
         return await handle();
     }
 

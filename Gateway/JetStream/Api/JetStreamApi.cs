@@ -221,7 +221,22 @@ internal sealed partial class JetStreamApi
         operation is ApiOperation.StreamSnapshot or ApiOperation.StreamRestore or ApiOperation.AccountPurge or ApiOperation.MetaServerEvacuate
             or ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet
         ? null
-        : RequestDeadline.BeginRequest(Streams.Account.ServerCount > 1, timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout, _time);
+        : RequestDeadline.BeginRequest(Streams.Account.ServerCount > 1, LimitOf(timeLeft), _time);
+
+    /// <summary>Waits for <see cref="Ready"/>, and returns the time that the request has left then; null if that has run out before.</summary>
+    public async Task<TimeSpan?> WaitUntilReadyAsync(TimeSpan? timeLeft)
+    {
+        var (begun, limit) = (_time.GetTimestamp(), LimitOf(timeLeft));
+        if (Ready.IsCompleted)
+        {
+            return limit;
+        }
+
+        await Ready.WaitAsync(TimerRange.Fit(limit), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Ready.IsCompleted && limit - _time.GetElapsedTime(begun) is { Ticks: > 0 } rest ? rest : null;
+    }
+
+    private TimeSpan LimitOf(TimeSpan? timeLeft) => timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout;
 
     /// <summary>
     /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which
@@ -282,8 +297,13 @@ internal sealed partial class JetStreamApi
 
     /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
     private Task<ApiReply?> HandleAsync(ApiCall call, string replyTo) =>
-        !Ready.IsCompleted ? HandleEarlyAsync(GetsReadyAsync(), call, replyTo)
-        : ApiSubject.Parse(call.Subject) is not { } request ? Task.FromResult<ApiReply?>(ApiReply.Status("503"))
+        Ready.IsCompleted ? HandleNowAsync(call, replyTo) : HandleWhenReadyAsync(call, replyTo);
+
+    private async Task<ApiReply?> HandleWhenReadyAsync(ApiCall call, string replyTo) =>
+        await WaitUntilReadyAsync(call.TimeLeft) is { } timeLeft ? await HandleNowAsync(call with { TimeLeft = timeLeft }, replyTo) : RefuseEarly(call);
+
+    private Task<ApiReply?> HandleNowAsync(ApiCall call, string replyTo) =>
+        ApiSubject.Parse(call.Subject) is not { } request ? Task.FromResult<ApiReply?>(ApiReply.Status("503"))
         : SuperCluster is { } cluster && Streams.Account.AreAllowed && !call.NeedsHigherLevel ? RouteAsync(cluster, request, call, replyTo)
         : HandleHereAsync(request, call, replyTo);
 
@@ -350,16 +370,11 @@ internal sealed partial class JetStreamApi
         : call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel
         : RequestBodies.Check(operation, call.Body, _isStrict);
 
-    private async Task<bool> GetsReadyAsync()
-    {
-        await Ready.WaitAsync(TimerRange.Fit(RequestTimeout), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Ready.IsCompleted;
-    }
-
     private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
-        await held ? await HandleAsync(call, replyTo)
-        : ApiSubject.Parse(call.Subject) is { } request ? Unavailable(call, request.Operation, ApiErrors.ClusterNotAvail)
-        : ApiReply.Status("503");
+        await held ? await HandleAsync(call, replyTo) : RefuseEarly(call);
+
+    private ApiReply RefuseEarly(ApiCall call) =>
+        ApiSubject.Parse(call.Subject) is { } request ? Unavailable(call, request.Operation, ApiErrors.ClusterNotAvail) : ApiReply.Status("503");
 
     private void AcknowledgeUpTo(ConsumerSettings consumer, ulong sequence)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.JetStream.Api;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Snapshots;
@@ -74,6 +75,28 @@ public sealed class UnreadyStreamTests
 
         // The cluster has answered, which has this stream with one replica.
         Assert.Contains("already in use", Encoding.UTF8.GetString(await creating.WaitAsync(Timeouts.Long, Cancellation)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task RequestOfTheSystemAccount_IsNotRefusedAsOnAServerAlone_WhileTheClusterIsUnknown()
+    {
+        await using var gateway = new InProcessGateway(requestTimeout: TimeSpan.FromMilliseconds(1), waitsForCatalog: true);
+        var client = await gateway.ConnectAsync();
+        await InProcessGateway.SendAsync(client, "SUB inbox 1\r\nPING\r\n");
+        await InProcessGateway.ReadUntilAsync(client, "PONG\r\n");
+
+        new ClusterRequests(gateway.Api, _ => gateway.Api, grains: null!, replicas: null, TimeProvider.System).OnMessage(
+            new PublishedMessage { Subject = "$JS.API.META.LEADER.STEPDOWN"u8, ReplyTo = "inbox"u8 });
+
+        await InProcessGateway.ReadUntilAsync(client, "\"err_code\":10008").WaitAsync(Timeouts.Long, Cancellation);
+    }
+
+    [Fact]
+    public async Task WaitForTheCluster_EndsWithTheTimeThatItsRequestHasLeft()
+    {
+        await using var gateway = new InProcessGateway(requestTimeout: TimeSpan.FromDays(1), waitsForCatalog: true);
+
+        Assert.Null(await gateway.Api.WaitUntilReadyAsync(timeLeft: TimeSpan.FromMilliseconds(1)).WaitAsync(Timeouts.Long, Cancellation));
     }
 
     private static StreamSettings Named(string name) => new()
