@@ -122,6 +122,13 @@ public sealed class LeaderCallsTests
         CallOutcome.NotDone,
         CallFailures.OutcomeOf(new InvalidOperationException("Unable to find an IGrainContextActivatorProvider for grain type sys.client")));
 
+    [Fact]
+    public void CallThatExpiresBeforeItsGrainIsPlaced_IsNotDone_UnlikeOtherCancellations()
+    {
+        var expired = new OperationCanceledException("Message expired before placement could complete for grain channel/*S.");
+        Assert.Equal((CallOutcome.NotDone, null), (CallFailures.OutcomeOf(expired), CallFailures.OutcomeOf(new OperationCanceledException())));
+    }
+
     private static TimeProvider WithoutPauses(TimeProvider time) => new CallTimes { FirstPause = TimeSpan.Zero }.AttachTo(time);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
