@@ -82,12 +82,6 @@ internal sealed partial class OptionsValidator
         {
             report.AddWarning(report.LocationOf("authorization.password"), "authorization.password has no effect without user, and everybody can connect");
         }
-
-        // nats-server asks for a login here. Earlier releases do not, and the clients of their files must go on connecting.
-        if (gateway is { IsLoginRequired: true, IsOpen: true } && report.LocationOf("authorization") is { Source.Length: > 0 } block)
-        {
-            report.AddWarning(block, "authorization has no user or token, and everybody can connect: only the system account needs a login");
-        }
     }
 
     /// <summary>Checks the auth callout. As with nats-server, a missing account or user of the service is only a warning.</summary>

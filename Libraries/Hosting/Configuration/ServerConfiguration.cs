@@ -298,7 +298,7 @@ internal static class ServerConfiguration
     private static bool NamesDirectory(ConfigReport report) =>
         report.LocationOf("streaming.dir") != Language.SourceLocation.None || report.LocationOf("dir") != Language.SourceLocation.None;
 
-    /// <summary>Finds what nats-server refuses in a test of its configuration. Released servers start with it, so a start only warns.</summary>
+    /// <summary>Finds what nats-server refuses, in a test of its configuration or later. Released servers start with it, so a start only warns.</summary>
     private static void CheckOddities(ServerOptions options, ConfigFiles files, Action<Language.SourceLocation, string> complain, ConfigReport report)
     {
         if (files.AreEmpty)
@@ -309,6 +309,12 @@ internal static class ServerConfiguration
         if (options.Gateway.ServerName is { } name && name.Any(char.IsWhiteSpace))
         {
             complain(report.LocationOf("server_name"), "server_name must not contain spaces or line breaks");
+        }
+
+        // nats-server asks for a login here. Doing so would shut out all clients of a file that earlier releases serve, since it has no user for them.
+        if (options.Gateway is { IsLoginRequired: true, IsOpen: true } && report.LocationOf("authorization") is { Source.Length: > 0 } block)
+        {
+            complain(block, "authorization has no user or token, and everybody can connect: add one, or remove the block to leave the server open");
         }
     }
 

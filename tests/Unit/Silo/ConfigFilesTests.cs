@@ -28,7 +28,8 @@ public sealed class ConfigFilesTests
     [InlineData("# nothing", "has no settings")]
     [InlineData("server_name: 'a b'", "server_name must not contain spaces")]
     [InlineData("server_name: \"a\\nb\"", "server_name must not contain spaces")]
-    public void FileThatNatsServerRefusesInATest_FailsTheTest_AndStillStarts(string text, string complaint)
+    [InlineData("accounts { $SYS { users: [ { user: admin, password: p } ] } }\nauthorization { timeout: 3 }", "everybody can connect")]
+    public void FileThatNatsServerWouldNotServe_FailsTheTest_AndStillStarts(string text, string complaint)
     {
         Assert.Contains(complaint, Assert.Single(Errors(LoadText(text, "-t"))), StringComparison.Ordinal);
         var started = LoadText(text);
