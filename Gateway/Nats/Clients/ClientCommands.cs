@@ -27,7 +27,6 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         }
 
         options = (Connection.Cookies is { } cookies ? options.Or(cookies) : options) with { Headers = options.Headers && session.TakesHeaders };
-        Connection.Options = options;
         session.Reader.NoteChange();
         var refusal = session.Authenticate(options, out var pending);
         if (pending is not null)

@@ -27,7 +27,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private readonly CalloutUsers? _callouts = options.Callout is { } callout ? new CalloutUsers(options, callout) : null;
 
     /// <summary>User names by certificate subject; null if certificates are not mapped to users.</summary>
-    private readonly Dictionary<string, string>? _subjects = options is { Tls.MapUsers: true, Users.Count: > 0 } ? SubjectsOf(options.Users) : null;
+    private readonly ILookup<string, string>? _subjects = options is { Tls.MapUsers: true, Users.Count: > 0 } ? SubjectsOf(options.Users) : null;
 
     /// <summary>Users that may not use one of the two kinds of connections, TCP or WebSocket.</summary>
     private readonly HashSet<(string User, bool IsWebSocket)> _barred =
@@ -67,6 +67,8 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     /// <summary>Authenticates clients in place of this class when there is an operator; otherwise null.</summary>
     public OperatorUsers? OperatorUsers { get; } = accounts is null ? null : new OperatorUsers(accounts, options.SystemAccount);
 
+    private IReadOnlyList<string> TrustedProxies => options.TrustedProxies;
+
     /// <summary>
     /// Removes from a client's CONNECT the identities that this server does not verify: the nkey if no user has one, and the user name if certificates identify
     /// clients. In that case the client becomes the user of its certificate.
@@ -90,7 +92,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
         if (_subjects is not null)
         {
-            return connect with { User = certificate is null ? null : UserOf(certificate, _subjects) };
+            return connect with { User = certificate is null ? null : UserOf(certificate, _subjects, connect) };
         }
 
         return SaysNothing(connect) && options.NoAuthUser is { } guest && _users.ContainsKey(guest) ? connect with { User = guest } : connect;
@@ -163,6 +165,13 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             : new RefusedAttempt("Proxy Not Trusted") { Account = attempt.Account };
     }
 
+    /// <summary>Whether the client names a configured user that needs a proxy.</summary>
+    public bool NeedsProxy(ConnectOptions connect) => _users.TryGetValue(connect.Login ?? "", out var user) && user.NeedsProxy;
+
+    /// <summary>Whether the logins to an operator's account are judged as they were before. False without an operator.</summary>
+    public bool IsSameFor(string account, Authenticator before) => before.OperatorUsers is { } users && OperatorUsers?.AreSameFor(account, users) is true
+        && TrustedProxies.SequenceEqual(before.TrustedProxies, StringComparer.Ordinal);
+
     /// <summary>The question to ask an auth callout service before a client is let in; null if no service has a say.</summary>
     /// <param name="given">The client's CONNECT options as it sent them.</param>
     /// <param name="connect">The same options after <see cref="Identify"/>.</param>
@@ -190,22 +199,14 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private static bool SaysNothing(ConnectOptions connect) =>
         string.IsNullOrEmpty(connect.User + connect.Password + connect.AuthToken + connect.NKey);
 
-    private static Dictionary<string, string> SubjectsOf(IEnumerable<GatewayUser> users)
-    {
-        var subjects = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var user in users)
-        {
-            if (DistinguishedName.TryNormalize(user.Name) is { } subject)
-            {
-                subjects.TryAdd(subject, user.Name);
-            }
-        }
+    private static ILookup<string, string> SubjectsOf(IEnumerable<GatewayUser> users) => users
+        .Select(static user => (Subject: DistinguishedName.TryNormalize(user.Name), user.Name))
+        .Where(static user => user.Subject is not null)
+        .ToLookup(static user => user.Subject!, static user => user.Name, StringComparer.Ordinal);
 
-        return subjects;
-    }
-
-    private string? UserOf(CertificateNames certificate, Dictionary<string, string> subjects) =>
-        certificate.Alternatives.FirstOrDefault(_users.ContainsKey) ?? subjects.GetValueOrDefault(certificate.Subject);
+    /// <summary>The first user of a certificate that may use this kind of connection. If none may, its first user, so that the log has the reason.</summary>
+    private string? UserOf(CertificateNames certificate, ILookup<string, string> subjects, ConnectOptions connect) =>
+        certificate.Alternatives.Where(_users.ContainsKey).Concat(subjects[certificate.Subject]).MinBy(user => IsBarred(user, connect));
 
     private SignatureAttempt? FindKey(ConnectOptions connect, string? nonce) =>
         _users.TryGetValue(connect.NKey!, out var found) && found.Key is { } key && connect.Signature is { Length: > 0 } signature && nonce is not null
@@ -227,8 +228,10 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private bool NeedsCertificate(Login user, ConnectOptions connect) =>
         _subjects is null && user.Password.Length == 0 && usersWithCertificates?.Contains(connect.User!) == true;
 
-    private bool IsBarred(ConnectOptions connect) =>
-        (connect.MqttClient is null ? _barred : _barredFromMqtt).Contains((connect.Login ?? "", connect.IsWebSocket));
+    private bool IsBarred(ConnectOptions connect) => IsBarred(connect.Login ?? "", connect);
+
+    private bool IsBarred(string user, ConnectOptions connect) =>
+        (connect.MqttClient is null ? _barred : _barredFromMqtt).Contains((user, connect.IsWebSocket));
 
     /// <summary>Whether the client names the <c>no_auth_user</c> without a password. That grants no more than giving no credentials at all.</summary>
     private bool IsGuest(ConnectOptions connect) =>

@@ -25,6 +25,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
     private CalloutAnswer? _answer;
 
+    /// <summary>The auth callout's answer about credentials that have no verdict yet.</summary>
+    private CalloutAnswer? _offered;
+
     public bool IsAccepted { get; private set; }
 
     /// <summary>Whether the client's CONNECT was refused, and the log has the reason.</summary>
@@ -53,63 +56,15 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     {
         lock (Gate)
         {
-            // A second CONNECT builds on the options of the first.
-            options = options with { IsOfCallout = false };
-            var authenticator = Users;
-            connection.Options = authenticator.Identify(options, connection.Transport.Certificate);
-            var attempt = Find(authenticator, connection.Options);
-            if (TryStartCheck(attempt, out var check))
+            var proved = connection.Options;
+            var verdict = Decide(options);
+            if (verdict.Pending is not null && IsAccepted)
             {
-                return new(ProtocolError.Undecided, check);
+                // Until the verdict the client is who it was. A reload would otherwise give it the rights of the user that it claims to be.
+                connection.Options = proved;
             }
 
-            var lacksProxy = RefuseWithoutProxy(authenticator, attempt) is not null;
-            attempt = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options))
-                : attempt is RefusedAttempt || IsTrue(attempt) ? attempt
-                : Disprove(attempt);
-            var question = lacksProxy ? null : authenticator.FindQuestion(options, connection.Options, attempt is RefusedAttempt ? null : attempt);
-            if (question is null)
-            {
-                _answer = null;
-            }
-            else if (_answer?.Question != question)
-            {
-                return new(ProtocolError.Undecided, AskAsync(question), IsAsking: true);
-            }
-            else if (TryStartCheck(attempt = Find(authenticator, _answer), out check))
-            {
-                return new(ProtocolError.Undecided, check);
-            }
-
-            attempt = CheckProxy(authenticator, attempt);
-            IsAccepted = attempt is not RefusedAttempt;
-            if (attempt is RefusedAttempt refused)
-            {
-                IsRefused = true;
-                services.Refusals.Count(Refusal.Login);
-                Log(refused);
-                return new(ProtocolError.AuthorizationViolation);
-            }
-
-            var account = services.Accounts.GetOrAdd(attempt.Account);
-            if (!TrySit(attempt, isAdmitted: false))
-            {
-                (IsAccepted, IsRefused) = (false, true);
-                services.Refusals.Count(Refusal.MaxConnections);
-                LogUserFull(services.Logger, connection, Quote(attempt.Identity), Quote(account.Name), attempt.Limits?.MaxConnections);
-                return new(ProtocolError.MaxConnectionsExceeded);
-            }
-
-            if (!connection.TryJoin(account))
-            {
-                IsAccepted = false;
-                services.Refusals.Count(Refusal.MaxConnections);
-                return new(ProtocolError.MaxAccountConnectionsExceeded);
-            }
-
-            services.Accounts.Arrivals.Note(account);
-            Become(attempt, authenticator);
-            return new(ProtocolError.None);
+            return verdict;
         }
     }
 
@@ -127,8 +82,8 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
                 return;
             }
 
-            if (authenticator.OperatorUsers is { } users && _authenticator?.OperatorUsers is { } before
-                && users.AreSameFor(connection.AccountName, before))
+            if (_authenticator is { } before && authenticator.IsSameFor(connection.AccountName, before)
+                && (_answer is null || authenticator.IsSameFor(_answer.Question.Account, before)))
             {
                 // Only another account was updated, so this client's login still holds.
                 _authenticator = authenticator;
@@ -185,6 +140,65 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
 
     private static string Quote(string? text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text ?? ""));
 
+    private LoginVerdict Decide(ConnectOptions options)
+    {
+        // A second CONNECT builds on the options of the first.
+        options = options with { IsOfCallout = false };
+        var authenticator = Users;
+        connection.Options = authenticator.Identify(options, connection.Transport.Certificate);
+        var attempt = Find(authenticator, connection.Options);
+        if (TryStartCheck(attempt, out var check))
+        {
+            return new(ProtocolError.Undecided, check);
+        }
+
+        var lacksProxy = RefuseWithoutProxy(authenticator, connection.Options, attempt) is not null;
+        attempt = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options))
+            : attempt is RefusedAttempt || IsTrue(attempt) ? attempt
+            : Disprove(attempt);
+        var question = lacksProxy ? null : authenticator.FindQuestion(options, connection.Options, attempt is RefusedAttempt ? null : attempt);
+        if (question is not null && _offered?.Question != question)
+        {
+            return new(ProtocolError.Undecided, AskAsync(question), IsAsking: true);
+        }
+
+        if (question is not null && TryStartCheck(attempt = Find(authenticator, _offered!), out check))
+        {
+            return new(ProtocolError.Undecided, check);
+        }
+
+        (_answer, _offered) = (question is null ? null : _offered! with { IsInUse = true }, null);
+        attempt = CheckProxy(authenticator, attempt);
+        IsAccepted = attempt is not RefusedAttempt;
+        if (attempt is RefusedAttempt refused)
+        {
+            IsRefused = true;
+            services.Refusals.Count(Refusal.Login);
+            Log(refused);
+            return new(ProtocolError.AuthorizationViolation);
+        }
+
+        var account = services.Accounts.GetOrAdd(attempt.Account);
+        if (!TrySit(attempt, isAdmitted: false))
+        {
+            (IsAccepted, IsRefused) = (false, true);
+            services.Refusals.Count(Refusal.MaxConnections);
+            LogUserFull(services.Logger, connection, Quote(attempt.Identity), Quote(account.Name), attempt.Limits?.MaxConnections);
+            return new(ProtocolError.MaxConnectionsExceeded);
+        }
+
+        if (!connection.TryJoin(account))
+        {
+            IsAccepted = false;
+            services.Refusals.Count(Refusal.MaxConnections);
+            return new(ProtocolError.MaxAccountConnectionsExceeded);
+        }
+
+        services.Accounts.Arrivals.Note(account);
+        Become(attempt, authenticator);
+        return new(ProtocolError.None);
+    }
+
     private LoginAttempt? Find(Authenticator authenticator, ConnectOptions connect) => authenticator.OperatorUsers is { } users
         ? users.Find(connect, connection.Transport.Nonce, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds())
         : authenticator.Find(connect, connection.Transport.Nonce);
@@ -198,13 +212,17 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     /// <summary>Checks the callout's answer again, and the user that the client had claimed to be before the callout renamed it.</summary>
     private LoginAttempt FindAgain(Authenticator authenticator, CalloutAnswer answer)
     {
-        var claimed = Find(authenticator, authenticator.Identify(answer.Question.Client, connection.Transport.Certificate));
-        return RefuseWithoutProxy(authenticator, claimed) is { } refused ? refused with { Account = connection.AccountName } : Find(authenticator, answer);
+        var claimed = authenticator.Identify(answer.Question.Client, connection.Transport.Certificate);
+        return RefuseWithoutProxy(authenticator, claimed, Find(authenticator, claimed)) is { } refused
+            ? refused with { Account = connection.AccountName }
+            : Find(authenticator, answer);
     }
 
     /// <summary>Refuses a user that lacks the proxy that it needs, for which an auth callout cannot stand in. Null for any other.</summary>
-    private RefusedAttempt? RefuseWithoutProxy(Authenticator authenticator, LoginAttempt? attempt) =>
-        attempt is { NeedsProxy: true } ? CheckProxy(authenticator, attempt) as RefusedAttempt : null;
+    private RefusedAttempt? RefuseWithoutProxy(Authenticator authenticator, ConnectOptions connect, LoginAttempt? attempt) =>
+        attempt?.NeedsProxy ?? authenticator.NeedsProxy(connect)
+            ? CheckProxy(authenticator, attempt ?? LoginAttempt.OfAnybody with { NeedsProxy = true }) as RefusedAttempt
+            : null;
 
     [return: NotNullIfNotNull(nameof(attempt))]
     private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt) =>
@@ -236,7 +254,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         var answer = await services.Callouts.AskAsync(question, connection);
         lock (Gate)
         {
-            _answer = answer;
+            _offered = answer;
         }
     }
 

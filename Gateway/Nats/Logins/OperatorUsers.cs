@@ -62,20 +62,12 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     /// <summary>Checks the user JWT in a service's answer like a client's own JWT. The callout client has already verified its signatures.</summary>
     public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
     {
-        if (_accounts.Find(answer.Question.Account) is not { Claims.Authorization: { AuthUsers.Count: > 0 } service } asked)
-        {
-            return new RefusedAttempt("Account has no authorization service any more", ProtocolError.None);
-        }
-
-        if (answer.Signer is { } signer && signer != asked.Name && !asked.TryFindSigner(signer, out _))
-        {
-            return new RefusedAttempt("Auth callout signing key is unknown");
-        }
-
+        // A cache forgets the service's account while that has no client here, which withdraws nothing.
         var name = AccountOf(user);
-        if (name != asked.Name && !service.Allow(name))
+        var asked = _accounts.Find(answer.Question.Account);
+        if ((asked is not null || !answer.IsInUse) && CheckService(asked, answer.Signer, name) is { } mistake)
         {
-            return new RefusedAttempt($"Account {name} not permitted as valid account option for auth callout for account {asked.Name}");
+            return new RefusedAttempt(mistake, ProtocolError.None) { Account = name };
         }
 
         if (FindAccount(user, static () => true, out var account) is { } unknown)
@@ -94,6 +86,14 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
         before._systemAccount == _systemAccount && _accounts.AreSameFor(account, before._accounts);
 
     private static string AccountOf(Jwt<UserClaims> user) => user.Claims.IssuerAccount.Length > 0 ? user.Claims.IssuerAccount : user.Issuer;
+
+    /// <summary>Why the service of the account that was asked may not admit users to an account; null if it may.</summary>
+    private static string? CheckService(SignedAccount? asked, string? signer, string account) =>
+        asked is not { Claims.Authorization: { AuthUsers.Count: > 0 } service } ? "Account has no authorization service any more"
+        : signer is not null && signer != asked.Name && !asked.TryFindSigner(signer, out _) ? "Auth callout signing key is unknown"
+        : account != asked.Name && !service.Allow(account)
+            ? $"Account {account} not permitted as valid account option for auth callout for account {asked.Name}"
+        : null;
 
     /// <param name="user">The user.</param>
     /// <param name="isSigned">Whether the user JWT has a valid signature: only then is an unknown account worth fetching.</param>

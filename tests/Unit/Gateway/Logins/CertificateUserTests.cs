@@ -51,6 +51,27 @@ public sealed class CertificateUserTests
         Assert.Equal("bob", authenticator.Identify(new ConnectOptions { User = "bob", NKey = "ann" }, certificate: null).Login);
     }
 
+    [Theory]
+    [InlineData(false, "ann@example.com", "CN=ann, O=Bayou")]
+    [InlineData(false, "ann@example.com", "ann.example.com")]
+    [InlineData(false, "O=Bayou, CN=ann", "CN=ann, O=Bayou")]
+    [InlineData(true, "ann@example.com", "ann.example.com")]
+    public void NameOfAUserThatMayNotConnectThisWay_IsPassedOver(bool isMqtt, string barred, string next)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddEmailAddress("ann@example.com");
+        names.AddDnsName("ann.example.com");
+        using var certificate = Certificate(new X500DistinguishedName("CN=ann, O=Bayou"), names.Build());
+        var authenticator = new Authenticator(Options with
+        {
+            Users = [new GatewayUser { Name = barred, MayConnectPlainly = isMqtt, MayUseMqtt = !isMqtt }, new GatewayUser { Name = next }],
+        });
+
+        var connect = authenticator.Identify(new ConnectOptions { MqttClient = isMqtt ? "c" : null }, CertificateNames.TryRead(certificate));
+        Assert.Equal(next, authenticator.Find(connect, nonce: null)?.Identity);
+        Assert.Equal(barred, authenticator.Identify(new ConnectOptions { IsWebSocket = true }, CertificateNames.TryRead(certificate)).User);
+    }
+
     private static string? UserOf(X509Certificate2 certificate)
     {
         using (certificate)

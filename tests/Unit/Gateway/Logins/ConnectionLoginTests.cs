@@ -7,7 +7,9 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
+using NATS.NKeys;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Logins;
@@ -23,10 +25,11 @@ public sealed class ConnectionLoginTests : IDisposable
     private readonly ReloadableSettings _settings = new(new GatewayOptions { Users = [Sensor] }, TimeProvider.System);
     private readonly PasswordChecks _passwords = new();
     private readonly Device _device = new();
+    private readonly Service _service = new();
     private readonly ConnectionLogin _login;
 
     public ConnectionLoginTests() => _login = new ConnectionLogin(_device, new LoginServices(
-        _settings, new AccountTable(new SubjectRouter(), TimeProvider.System), _passwords, new Service(), new RefusalCounts(), TimeProvider.System,
+        _settings, new AccountTable(new SubjectRouter(), TimeProvider.System), _passwords, _service, new RefusalCounts(), TimeProvider.System,
         NullLogger.Instance));
 
     public void Dispose()
@@ -109,6 +112,108 @@ public sealed class ConnectionLoginTests : IDisposable
         Assert.False(_device.Options.IsOfCallout);
     }
 
+    [Fact]
+    public async Task ReloadDuringASecondLogin_KeepsThePermissionsOfTheFirst()
+    {
+        var admin = new GatewayUser { Name = "admin", Password = BCrypt.Net.BCrypt.HashPassword("right", workFactor: 4), Account = Sensor.Account };
+        Reload(new GatewayOptions { Users = [Sensor, admin] });
+        _login.Judge(new ConnectOptions { User = "sensor", Password = "secret" });
+        var guess = new ConnectOptions { User = "admin", Password = "guess" };
+
+        // Other logins take all turns, so the comparison has to wait.
+        var release = new TaskCompletionSource<bool>();
+        Task[] others = [_passwords.TakeTurnAsync(() => release.Task.Result), _passwords.TakeTurnAsync(() => release.Task.Result)];
+        var pending = _login.Judge(guess).Pending!;
+        Reload(new GatewayOptions { Users = [Sensor, admin] });
+        var meanwhile = (_device.Options.User, _device.Permissions?.AllowPublish("commands"u8), _device.IsClosed);
+        release.SetResult(true);
+
+        await Task.WhenAll([.. others, pending]);
+        Assert.Equal(("sensor", false, false), meanwhile);
+        Assert.Equal(ProtocolError.AuthorizationViolation, _login.Judge(guess).Error);
+    }
+
+    [Fact]
+    public void ReloadDuringASecondLogin_DoesNotUseTheAnswerOfItsAuthCallout()
+    {
+        var options = LogInByCallout();
+        _service.Name = "second";
+        var claims = new ConnectOptions { User = "another" };
+        Assert.True(_login.Judge(claims).IsAsking);
+        Reload(options with { Users = [.. options.Users] });
+        Assert.Equal(("renamed", "renamed", true), (_device.User, _device.Options.User, _device.Options.IsOfCallout));
+        Assert.Equal(ProtocolError.None, _login.Judge(claims).Error);
+        Assert.Equal("second", _device.User);
+    }
+
+    [Fact]
+    public void UserWithAKeyThatNeedsAProxy_IsRefusedWithoutOne_AlsoIfItSignsNothing()
+    {
+        using var key = new TestUserKey();
+        Reload(new GatewayOptions
+        {
+            Users = [new GatewayUser { Name = key.Public, IsKey = true, NeedsProxy = true }], Callout = new CalloutOptions { Issuer = "A", AuthUsers = ["a"] },
+        });
+        Assert.Equal(new LoginVerdict(ProtocolError.AuthorizationViolation), _login.Judge(new ConnectOptions { NKey = key.Public }));
+    }
+
+    [Theory]
+    [InlineData("unchanged", false)]
+    [InlineData("other description", false)]
+    [InlineData("forgotten", false)]
+    [InlineData("no service", true)]
+    [InlineData("not for the tenant", true)]
+    public void UpdateOfTheAccountOfAnAuthCallout_TakesEffectAtOnce_NotWithTheNextOneOfTheClientsAccount(string update, bool isClosed)
+    {
+        using var signer = new TestOperator();
+        using var tenant = new TestUserKey(PrefixByte.Account);
+        using var user = new TestUserKey();
+        using var auth = new TestUserKey();
+        var authorization = new { auth_users = new[] { auth.Public }, allowed_accounts = new[] { tenant.Public } };
+        var (service, ofTenant) = (signer.SignAccount(new { authorization }), signer.SignAccount(account: tenant));
+        Reload(WithAccounts(signer, service, ofTenant));
+        _service.Issuer = tenant.Public;
+        var claims = new ConnectOptions { Jwt = signer.SignUser(user, new { bearer_token = true }) };
+        Assert.True(_login.Judge(claims).IsAsking);
+        Assert.Equal((ProtocolError.None, tenant.Public), (_login.Judge(claims).Error, _device.AccountName));
+
+        string[] updated = update switch
+        {
+            "unchanged" => [service],
+            "other description" => [signer.SignAccount(new { authorization, description = "new" })],
+            "forgotten" => [],
+            "no service" => [signer.SignAccount()],
+            _ => [signer.SignAccount(new { authorization = new { authorization.auth_users } })],
+        };
+        Reload(WithAccounts(signer, [.. updated, ofTenant]));
+        Assert.Equal(isClosed, _device.IsClosed);
+        Reload(WithAccounts(signer, [.. updated, signer.SignAccount(new { description = "new" }, tenant)]));
+        Assert.Equal(isClosed, _device.IsClosed);
+    }
+
+    [Fact]
+    public void ReloadThatRemovesAProxy_DismissesItsUsersOfAnOperator()
+    {
+        using var signer = new TestOperator();
+        using var user = new TestUserKey();
+        using var proxy = new TestUserKey();
+        var options = WithAccounts(signer, signer.SignAccount());
+        Reload(options with { TrustedProxies = [proxy.Public] });
+        var jwt = signer.SignUser(user, new { bearer_token = true, proxy_required = true });
+        Assert.Equal(ProtocolError.None, _login.Judge(new ConnectOptions { Jwt = jwt, ProxySignature = proxy.Sign("nonce") }).Error);
+        Reload(options);
+        Assert.True(_device.IsClosed);
+    }
+
+    private static GatewayOptions WithAccounts(TestOperator signer, params string[] accounts) =>
+        new() { Operator = new OperatorOptions { Operators = [signer.Jwt], Accounts = accounts } };
+
+    private void Reload(GatewayOptions options)
+    {
+        _settings.Replace(_settings.Now.Next(options, TimeProvider.System));
+        _login.JudgeAgain();
+    }
+
     private GatewayOptions LogInByCallout()
     {
         var options = new GatewayOptions
@@ -125,8 +230,12 @@ public sealed class ConnectionLoginTests : IDisposable
     /// <summary>Lets each client in at once, under another name.</summary>
     private sealed class Service : ICalloutClient
     {
-        public Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client) =>
-            Task.FromResult(new CalloutAnswer(question, new Jwt<UserClaims> { Issuer = question.Issuer, Audience = AccountNames.Global, Name = "renamed" }));
+        public string Name { get; set; } = "renamed";
+
+        public string? Issuer { get; set; }
+
+        public Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client) => Task.FromResult(
+            new CalloutAnswer(question, new Jwt<UserClaims> { Issuer = Issuer ?? question.Issuer, Audience = AccountNames.Global, Name = Name }));
     }
 
     private sealed class Device : ILoginConnection
@@ -137,7 +246,7 @@ public sealed class ConnectionLoginTests : IDisposable
 
         public bool IsClosed => Notice is not null;
 
-        public TransportCredentials Transport { get; } = new();
+        public TransportCredentials Transport { get; } = new() { Nonce = "nonce" };
 
         public ConnectOptions Options { get; set; } = new();
 
