@@ -229,7 +229,8 @@ public static class GatewayServices
         provider.GetRequiredService<TimeProvider>(),
         provider.GetRequiredService<ILogger<RouteMesh>>(),
         provider.GetService<StreamingOptions>()?.ClusterId,
-        provider.GetService<IResponderLease>());
+        provider.GetService<IResponderLease>(),
+        provider.GetService<StreamingOptions>()?.DiscoverPrefix);
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(
         provider.GetRequiredService<ReloadableSettings>(),

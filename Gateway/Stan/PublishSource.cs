@@ -1,4 +1,5 @@
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Stan;
 
@@ -15,6 +16,10 @@ internal sealed class PublishSource
     private SessionCache? _sessions;
     private int _removals;
 
+    /// <summary>The connection, and the user that it has named. The publishes of another server are those of many users.</summary>
+    private Connection? _connection;
+    private PassedUser? _user;
+
     /// <summary>The gateway was registered after this read's bytes had arrived. That holds for all its publishes, and saves each a look at the clock.</summary>
     private bool _isRegistered;
 
@@ -28,13 +33,14 @@ internal sealed class PublishSource
         && publish.ClientId.SequenceEqual(_names.AsSpan(0, _clientEnd))
         && publish.ConnId.SequenceEqual(_names.AsSpan(_clientEnd, _connIdEnd - _clientEnd))
         && !Channel!.IsForgotten
+        && ReferenceEquals(_connection?.PassedUser, _user)
         && IsSessionOpen(sessions);
 
     /// <summary>Ends a read: the next publish checks the gateway's registration again.</summary>
     public void EndRead() => _isRegistered = false;
 
     /// <summary>Remembers a publish's sender and channel. The sender was looked up when the cache's removal counter was <paramref name="removals"/>.</summary>
-    public void Take(in PubMsg publish, SessionCache sessions, int removals, ChannelPublisher channel)
+    public void Take(in PubMsg publish, SessionCache sessions, int removals, ChannelPublisher channel, Connection? connection)
     {
         _clientEnd = publish.ClientId.Length;
         _connIdEnd = _clientEnd + publish.ConnId.Length;
@@ -48,6 +54,7 @@ internal sealed class PublishSource
         publish.ConnId.CopyTo(_names.AsSpan(_clientEnd));
         publish.Channel.CopyTo(_names.AsSpan(_connIdEnd));
         (_sessions, _removals, Channel) = (sessions, removals, channel);
+        (_connection, _user) = (connection, connection?.PassedUser);
     }
 
     private bool IsSessionOpen(SessionCache sessions)

@@ -86,7 +86,7 @@ internal sealed class PublishSubscriber(
 
         if (!isRepeated)
         {
-            connection.LastPublish.Take(publish, sessions, removals, channels.Find(publish.Channel));
+            connection.LastPublish.Take(publish, sessions, removals, channels.Find(publish.Channel), publisher as Connection);
         }
 
         Add(connection, sender, publish, message.ReplyTo);

@@ -53,16 +53,19 @@ internal sealed class StreamingRequest(
 
 /// <summary>
 /// The sender of a request, with the sessions and channels that it may name. This needs its own check: permissions apply to NATS subjects, but sessions and
-/// channels are named in the payload. Unrestricted clients may name any, and so may clients of other servers, whose permissions are unknown here.
+/// channels are named in the payload. Unrestricted clients may name any, and so may the clients of a server that does not say who they are.
 /// </summary>
 /// <param name="User">The name or key that the sender logged in with; empty for none.</param>
-/// <param name="Permissions">The sender's permissions; null if it is unrestricted.</param>
+/// <param name="Permissions">The sender's permissions; null if it is unrestricted, or another server has checked them.</param>
 internal readonly record struct RequestSender(string User, IPublishRights? Permissions)
 {
-    public static RequestSender Of(IPublisher publisher) => new(publisher.User ?? "", publisher.Rights);
-
     /// <summary>Whether the sender is barred from other users' sessions.</summary>
-    public bool IsRestricted => Permissions is not null;
+    public bool IsRestricted { get; private init; } = Permissions is not null;
+
+    /// <summary>The sender of the message that the publisher's read loop is dispatching.</summary>
+    public static RequestSender Of(IPublisher publisher) => publisher is Connection { PassedUser: { } user }
+        ? new(user.Name, Permissions: null) { IsRestricted = user.IsRestricted }
+        : new(publisher.User ?? "", publisher.Rights);
 
     /// <summary>The user if the sender <see cref="IsRestricted"/>; else null.</summary>
     public string? RestrictedUser => IsRestricted ? User : null;

@@ -47,6 +47,9 @@ internal static class RelayedMessages
             accounts.Latencies.Note(command.Account, replyTo);
         }
 
+        peer.PassedUser = command.QueueGroups.StartsWith(SubjectRules.UserGroupPrefix) && peer.DiscoverPrefix is not null
+            ? peer.Dispatcher.Users.Read(command.QueueGroups)
+            : null;
         return new PublishedMessage
         {
             Publisher = peer,

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Permissions;
 
@@ -55,16 +56,16 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <summary>Whether a message may be delivered to the client. If so, records the reply subject that the client may answer. Any thread.</summary>
     /// <param name="message">The message.</param>
     /// <param name="queueGroup">The group in which the client would get it; null for none.</param>
+    /// <param name="pattern">
+    /// The subject of the subscription. If it covers the subject under which a consumer delivers a message, that must not be denied either. An inbox does not
+    /// cover it, so a user may read from a stream what it may not subscribe to.
+    /// </param>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public bool AllowDelivery(in PublishedMessage message, byte[]? queueGroup = null)
+    public bool AllowDelivery(in PublishedMessage message, byte[]? queueGroup = null, byte[]? pattern = null)
     {
-        if (queueGroup is not null && _rules.Subscribe.DenyToGroup(message.Subject, queueGroup))
-        {
-            return false;
-        }
-
-        if (_hidden is { } hidden && (hidden.Match(message.Subject) || message.Subject.StartsWith(SubjectRules.MqttAtHubPrefix)
-            || (SubjectRules.OriginalOf(message.Subject) is { IsEmpty: false } original && hidden.Match(original))))
+        if (IsDenied(message.Subject, queueGroup)
+            || (!message.StoredSubject.IsEmpty && pattern is not null && Wildcards.Matches(pattern, message.StoredSubject)
+                && IsDenied(message.StoredSubject, queueGroup)))
         {
             return false;
         }
@@ -76,4 +77,9 @@ public sealed class ConnectionPermissions : IPublishRights
 
         return true;
     }
+
+    private bool IsDenied(ReadOnlySpan<byte> subject, byte[]? queueGroup) =>
+        (queueGroup is not null && _rules.Subscribe.DenyToGroup(subject, queueGroup))
+        || (_hidden is { } hidden && (hidden.Match(subject) || subject.StartsWith(SubjectRules.MqttAtHubPrefix)
+            || (SubjectRules.OriginalOf(subject) is { IsEmpty: false } original && hidden.Match(original))));
 }

@@ -9,6 +9,9 @@ public static class SubjectRules
     /// <summary>The beginning of the subjects on which MQTT messages of QoS 1 and 2 travel a second time.</summary>
     public static ReadOnlySpan<byte> MqttCopyPrefix => "$MQTT.msgs."u8;
 
+    /// <summary>Prefix of the queue group by which a server names the user of a request that it passes on.</summary>
+    internal static ReadOnlySpan<byte> UserGroupPrefix => "$STAN.USER."u8;
+
     /// <summary>The subjects on which a leaf without JetStream writes and reads the streams of MQTT at its hub. They carry messages of any topic.</summary>
     public static ReadOnlySpan<byte> MqttAtHubPrefix => "$MQTT.at."u8;
 
@@ -86,7 +89,7 @@ public static class SubjectRules
         MayBeReserved(subject) && (subject.StartsWith(GatewayReplyPrefix) || subject.StartsWith(MqttAtHubPrefix));
 
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
-    public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
+    public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8) || queueGroup.StartsWith(UserGroupPrefix);
 
     /// <summary>The subject behind <see cref="MqttCopyPrefix"/>; empty for any other subject.</summary>
     public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) => subject.StartsWith(MqttCopyPrefix) ? subject[MqttCopyPrefix.Length..] : default;

@@ -51,6 +51,9 @@ public abstract class Connection : IPublisher
     /// <inheritdoc/>
     public virtual string? User => null;
 
+    /// <summary>The sender of the message that is being dispatched, if another server has named it. On the read loop only.</summary>
+    public PassedUser? PassedUser { get; internal set; }
+
     /// <inheritdoc/>
     public SenderHeader Sender { get; private protected set; }
 

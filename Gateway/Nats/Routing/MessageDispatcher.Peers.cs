@@ -100,6 +100,12 @@ internal sealed partial class MessageDispatcher
         where TSource : struct, IMessageSource, allows ref struct
         where TTracing : struct, ITracing
     {
+        if (peer.DiscoverPrefix is { } discover && (message.Subject.StartsWith("_STAN."u8) || message.Subject.StartsWith(discover))
+            && message.Publisher is { } publisher)
+        {
+            queueGroups = Users.Write(publisher, queueGroups);
+        }
+
         if (!source.Way.IsEmpty && peer is { ServerHash: not null } or { Kind: ConnectionKind.Leaf, IsHub: false })
         {
             RelayWithWay<TTracing>(peer, source.Way, message, queueGroups, plainSizeDigits, ref tally);

@@ -50,7 +50,7 @@ internal sealed partial class MessageDispatcher
 
         var receiver = own.Connection;
         var error = ReferenceEquals(receiver, message.Publisher) && !receiver.Options.Echo ? "Not delivered because of no echo"
-            : receiver.Permissions?.AllowDelivery(shown, own.PermittedGroup) is false ? "Not delivered because subscription denies this subject"
+            : receiver.Permissions?.AllowDelivery(shown, own.PermittedGroup, own.Subject) is false ? "Not delivered because subscription denies this subject"
             : (trace.IsProbe ? own.IsActive : DeliverShown(own, shown, plainSizeDigits, ref tally)) ? null
             : "Not delivered because subscription is closed";
         tally.ReceiverCount += trace.IsProbe && error is null ? 1 : 0;

@@ -21,6 +21,9 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     private MatchCache _cache = new(isOfClient);
     private ulong _random = seed | 1;
 
+    /// <summary>The users that this publisher names to other servers, and that it names itself if it is one.</summary>
+    public PassedUsers Users => field ??= new();
+
     /// <summary>The match of a subject.</summary>
     public MatchResult Match(ReadOnlySpan<byte> subject) => _cache.Get(_tree, subject);
 
@@ -159,7 +162,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             return false;
         }
 
-        if (receiver.Permissions is { } permissions && !permissions.AllowDelivery(message, subscription.PermittedGroup))
+        if (receiver.Permissions is { } permissions && !permissions.AllowDelivery(message, subscription.PermittedGroup, subscription.Subject))
         {
             return false;
         }
@@ -200,7 +203,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     {
         var receiver = subscription.Connection;
         if ((ReferenceEquals(receiver, message.Publisher) && !receiver.Options.Echo)
-            || receiver.Permissions?.AllowDelivery(message, subscription.PermittedGroup) is false)
+            || receiver.Permissions?.AllowDelivery(message, subscription.PermittedGroup, subscription.Subject) is false)
         {
             return false;
         }

@@ -21,6 +21,9 @@ public abstract class Peer : Connection
         RoundTrips = new RoundTrips(this);
     }
 
+    /// <summary>The prefix of NATS Streaming's requests to connect if the other server is told users, see <see cref="PassedUsers"/>; else null.</summary>
+    internal byte[]? DiscoverPrefix { get; set; }
+
     /// <summary>The interest that the other server has announced.</summary>
     internal PeerSubscriptions Subscriptions { get; }
 

@@ -33,6 +33,7 @@ public sealed partial class RouteMesh : IClusterName
     private readonly ClientUrls _clientUrls;
     private readonly IRouteInfoExtension? _extension;
     private readonly string? _streamingId;
+    private readonly byte[] _discoverPrefix;
     private readonly IResponderLease? _turn;
     private readonly TimeProvider _time;
     private readonly ILogger<RouteMesh> _logger;
@@ -59,7 +60,8 @@ public sealed partial class RouteMesh : IClusterName
         TimeProvider time,
         ILogger<RouteMesh> logger,
         string? streamingId = null,
-        IResponderLease? turn = null)
+        IResponderLease? turn = null,
+        string? discoverPrefix = null)
     {
         _options = options;
         _tls = gateway.Now.RouteTls;
@@ -72,6 +74,7 @@ public sealed partial class RouteMesh : IClusterName
         _proofKey = extension is { IssuesTickets: true } ? Chance.SecretBytes(HMACSHA256.HashSizeInBytes) : null;
         _time = time;
         _streamingId = streamingId;
+        _discoverPrefix = PassedUsers.PrefixOf(discoverPrefix);
         _turn = turn;
         _logger = logger;
         _namesItself = options.Routes.Any(route => addresses.IsOwnRoute(route, options));
@@ -590,6 +593,7 @@ public sealed partial class RouteMesh : IClusterName
 
         route.IsForeign = !route.IsBayou || (route.Remote!.StreamingId is { } id && id != _streamingId);
         route.IsServed = ServesForeignServers && route.IsForeign;
+        route.DiscoverPrefix = route.IsBayou ? _discoverPrefix : null;
 
         // The hubs of this server may have changed since its greeting.
         if (route.IsBayou && IssueTicket(route) is var ticket && (ticket is not null || _proofKey is not null || _interest.HasLeaves))

@@ -37,6 +37,7 @@ internal sealed partial class ClusterSession : IDisposable
             Login = login,
             Tls = transport.Tls,
             Fence = terms.ToFence(services.Description.Streaming),
+            DiscoverPrefix = terms.IsBayou ? PassedUsers.PrefixOf(services.Description.Streaming?.DiscoverPrefix) : null,
             OwnCluster = Mesh.Name,
             MaxPendingBytes = Peers.Options.MaxPendingBytes,
         };

@@ -64,6 +64,46 @@ public sealed class RouteDispatchTests : IDisposable
         Assert.Equal(receivers, Publish("_STAN.sub.c", request).ReceiverCount);
     }
 
+    [Theory]
+    [InlineData(">", null, "secret", false)]
+    [InlineData("*", null, "secret", false)]
+    [InlineData(">", "g", "secret", false)]
+    [InlineData(">", "g", "secret g", false)]
+    [InlineData(">", "h", "secret g", true)]
+    [InlineData(">", null, "other", true)]
+    [InlineData("inbox", null, "secret", true)]
+    public void DeliveryOfAConsumer_ReachesNoWildcardThatCoversItsDeniedSubject(string pattern, string? group, string denied, bool isDelivered)
+    {
+        _client.Restrict(new UserPermissions { Subscribe = new() { Deny = [denied] } });
+        Assert.True(_client.Connection.Permissions!.AllowSubscribe("a.>"u8, queueGroup: default));
+        _client.Subscribe(pattern, queueGroup: group);
+        var outcome = _router.CreatePublisher().Publish(new PublishedMessage { Subject = "inbox"u8, StoredSubject = "secret"u8, ReplyTo = "ack"u8 });
+        Assert.Equal(isDelivered ? 1 : 0, outcome.ReceiverCount);
+    }
+
+    [Theory]
+    [InlineData("ann b", true, "")]
+    [InlineData("änn", false, "g")]
+    [InlineData("", true, "g")]
+    public void RequestOfNatsStreaming_NamesItsUserToABayouServerAlone(string name, bool isRestricted, string group)
+    {
+        _one.Route.DiscoverPrefix = PassedUsers.PrefixOf(null);
+        _one.Want("_STAN.close.c", group, weight: 1);
+        _two.Want("_STAN.close.c");
+        _client.Connection.Options = new ConnectOptions { User = name };
+        if (isRestricted)
+        {
+            _client.Restrict(new UserPermissions { Publish = new() { Deny = ["x"] } });
+        }
+
+        Publish("_STAN.close.c", "hi");
+        Assert.Equal(["RMSG $G _STAN.close.c 2", "hi"], _two.TakeLines());
+        var groups = _one.TakeLines()[0]["RMSG $G _STAN.close.c | ".Length..^" 2".Length];
+        Assert.Equal(new PassedUser(name, isRestricted), new PassedUsers().Read(Encoding.ASCII.GetBytes(groups)));
+        Assert.Equal(group, string.Concat(groups.Split(' ')[1..]));
+        Assert.True(SubjectRules.IsReservedQueueGroup(Encoding.ASCII.GetBytes(groups.Split(' ')[0])));
+    }
+
     [Fact]
     public void SubscriberElsewhere_CountsForExactlyItsSubject()
     {
