@@ -69,7 +69,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
 
         // The mark of a message that is sent with QoS 0 stays, unless a QoS is asked for.
         ReadOnlySpan<string> replaced = ["Nmqtt-Qos:", MqttQosHeader.Start, "Nats-Stream:", "Nmqtt-Ordered:"];
-        var headers = HeaderBlock.Rewrite(message.Headers, $"{MqttQosHeader.Start}{qos}\r\n", asked > 0 ? replaced : replaced[..^1]);
+        var headers = HeaderBlock.Rewrite(message.Headers, MqttHeaders.QosLine(qos), asked > 0 ? replaced : replaced[..^1]);
         return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
     }
 

@@ -177,6 +177,9 @@ internal sealed class ServerRoom
                     && FitsAsRetained(batch, retained, tail));
         }
 
+        private static long GrowthOf(in Record record, long replacedBytes) =>
+            Math.Max(0, (long)Accounting.SizeOf(record, channelNameBytes: 0) - replacedBytes);
+
         /// <summary>
         /// Whether the bytes push out old messages at the stream's own limit. It is never exactly at that limit, so it may still grow by less than one batch.
         /// </summary>
@@ -206,10 +209,10 @@ internal sealed class ServerRoom
                     return false;
                 }
 
-                growth += Math.Max(0, (long)Accounting.SizeOf(record, channelNameBytes: 0) - replaced);
+                growth += GrowthOf(record, replaced);
             }
 
-            return growth == 0 || _bytes + growth - _bytesWhenFull <= RetainedReserveBytes;
+            return FitsReserve(growth, RetainedReserveBytes);
         }
 
         private bool FitsAsSessions(in RecordBatch batch, ReadOnlySpan<byte> prefix, StreamTail? tail)
@@ -223,13 +226,13 @@ internal sealed class ServerRoom
                 }
 
                 areKnown &= PublishHeaders.Read(record.Headers).ExpectedLastSubjectSequence > 0 && record.Headers.IndexOf(GrowthLine) < 0;
-                var replaced = _stream!.MaxMessagesPerSubject == 1 ? tail?.FindOldestBytes(record) ?? 0 : 0;
-                growth += Math.Max(0, (long)Accounting.SizeOf(record, channelNameBytes: 0) - replaced);
+                growth += GrowthOf(record, replacedBytes: _stream!.MaxMessagesPerSubject == 1 ? tail?.FindOldestBytes(record) ?? 0 : 0);
             }
 
-            var reserveBytes = !areKnown ? SessionReserveBytes : prefix.IsEmpty ? long.MaxValue : LeafReserveBytes;
-            return growth == 0 || _bytes + growth - _bytesWhenFull <= reserveBytes;
+            return FitsReserve(growth, !areKnown ? SessionReserveBytes : prefix.IsEmpty ? long.MaxValue : LeafReserveBytes);
         }
+
+        private bool FitsReserve(long growth, long reserveBytes) => growth == 0 || _bytes + growth - _bytesWhenFull <= reserveBytes;
     }
 
     private sealed class Tally

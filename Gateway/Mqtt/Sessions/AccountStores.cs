@@ -171,7 +171,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttHeaders.IsRetained(message.Headers) ? "1"u8 : "0"u8);
         return HeaderBlock.Rewrite(
             MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan,
-            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:", MqttRunHeader.Start);
+            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", MqttHeaders.RetainStart, MqttRunHeader.Start);
     }
 
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>

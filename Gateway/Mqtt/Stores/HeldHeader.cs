@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Shared.Headers;
@@ -15,22 +16,26 @@ internal static class HeldHeader
 
     private const string PackedStart = "Nmqtt-Late:";
 
+    private static readonly byte[] Name = MqttHeaders.NameOf(Start);
+    private static readonly byte[] PackedName = MqttHeaders.NameOf(PackedStart);
+    private static readonly byte[] RetainLine = HeaderBlock.Line(MqttHeaders.Retain, "1"u8);
+
     public static string Line(DateTimeOffset time) => Line(time.UtcTicks);
 
     /// <summary>The time in ticks; null for a message that has not waited.</summary>
     public static long? Read(ReadOnlySpan<byte> headers) =>
-        long.TryParse(HeaderBlock.Find(headers, "Nmqtt-Held"u8), CultureInfo.InvariantCulture, out var ticks) ? ticks : null;
+        long.TryParse(HeaderBlock.Find(headers, Name), CultureInfo.InvariantCulture, out var ticks) ? ticks : null;
 
     /// <summary>Makes the headers of a message that has waited no longer than they were before.</summary>
     public static byte[] Pack(byte[] headers) => Read(headers) is { } ticks && MqttHeaders.IsRetained(headers)
         ? HeaderBlock.Rewrite(
             headers, string.Create(CultureInfo.InvariantCulture, $"{PackedStart}{MqttHeaders.ReadQos(headers)}{ticks:x16}\r\n"),
-            Start, MqttQosHeader.Start, "Nmqtt-Retain:")
+            Start, MqttQosHeader.Start, MqttHeaders.RetainStart)
         : HeaderBlock.Rewrite(headers, "", Start);
 
     public static byte[] Unpack(byte[] headers) =>
-        HeaderBlock.Find(headers, "Nmqtt-Late"u8) is [var qos, .. var time] && long.TryParse(time, NumberStyles.AllowHexSpecifier, null, out var ticks)
-            ? HeaderBlock.Rewrite(headers, $"{MqttQosHeader.Start}{(char)qos}\r\nNmqtt-Retain: 1\r\n{Line(ticks)}", PackedStart)
+        HeaderBlock.Find(headers, PackedName) is [var qos, .. var time] && long.TryParse(time, NumberStyles.AllowHexSpecifier, null, out var ticks)
+            ? HeaderBlock.Rewrite(headers, [.. Encoding.ASCII.GetBytes(MqttHeaders.QosLine(qos - '0') + Line(ticks)), .. RetainLine], PackedStart)
             : headers;
 
     private static string Line(long ticks) => string.Create(CultureInfo.InvariantCulture, $"{Start} {ticks}\r\n");

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Shared.Headers;
@@ -9,8 +10,12 @@ namespace Bayou.Gateway.Mqtt.Topics;
 /// <summary>The headers in which a message carries what MQTT knows of it. docs/reference/mqtt.md lists them.</summary>
 internal static class MqttHeaders
 {
-    private static readonly byte[][] PlainBlocks =
-        [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\n{MqttQosHeader.Start}{qos}\r\n\r\n"))];
+    /// <summary>The beginning of the line of <see cref="Retain"/>.</summary>
+    public const string RetainStart = "Nmqtt-Retain:";
+
+    private static readonly byte[] RetainName = NameOf(RetainStart);
+
+    private static readonly byte[][] PlainBlocks = [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\n{QosLine(qos)}\r\n"))];
 
     /// <summary>The place of the digit in a plain block.</summary>
     private static readonly int QosAt = PlainBlocks[0].Length - 5;
@@ -28,7 +33,7 @@ internal static class MqttHeaders
     /// <summary>Marks a message that was published with QoS 0 and is sent so. It passes for one of QoS 1 only to keep its place in the log.</summary>
     public static ReadOnlySpan<byte> Ordered => "Nmqtt-Ordered"u8;
 
-    public static ReadOnlySpan<byte> Retain => "Nmqtt-Retain"u8;
+    public static ReadOnlySpan<byte> Retain => RetainName;
 
     /// <summary>The key of the publisher's session, if that does not want its own messages.</summary>
     public static ReadOnlySpan<byte> Origin => "Nmqtt-Origin"u8;
@@ -59,6 +64,11 @@ internal static class MqttHeaders
     public static ReadOnlySpan<byte> OwnIdPrefix => "mqtt:"u8;
 
     public static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
+
+    /// <summary>The name of a header, from the beginning of its line.</summary>
+    public static byte[] NameOf(string start) => Encoding.ASCII.GetBytes(start[..^1]);
+
+    public static string QosLine(int qos) => string.Create(CultureInfo.InvariantCulture, $"{MqttQosHeader.Start}{qos}\r\n");
 
     /// <summary>The block of a message that has nothing but its QoS.</summary>
     public static byte[] Plain(int qos) => PlainBlocks[qos];

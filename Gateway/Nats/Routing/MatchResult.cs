@@ -9,6 +9,17 @@ internal sealed class MatchResult(
     bool hasSubscriber = false, bool isAwaited = false,
     PeerSubscription[]? shadows = null, InternalSubscription? way = null)
 {
+    private readonly Oddity _oddity = HasAttachedServer(subject, plain) ? Oddity.AttachedServer
+        : way is not null || plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0) == 0 ? Oddity.WayOrNobody
+        : Oddity.None;
+
+    private enum Oddity : byte
+    {
+        None,
+        AttachedServer,
+        WayOrNobody,
+    }
+
     public byte[] Subject { get; } = subject;
 
     /// <summary>Bytes of the tokens at the end of <see cref="Subject"/> that only wildcards have looked at; 0 if the match depends on all tokens.</summary>
@@ -52,13 +63,12 @@ internal sealed class MatchResult(
     public InternalSubscription? Way { get; } = way;
 
     /// <summary>Whether the messages are requests to subscribe, for a streaming server that is a client of this one.</summary>
-    public bool IsForAttachedServer { get; } = HasAttachedServer(subject, plain);
+    public bool IsForAttachedServer => _oddity == Oddity.AttachedServer;
 
     /// <summary>
     /// Whether there is no receiver, a <see cref="Way"/> or an attached server. All share one check, so that ordinary messages pay nothing for the last two.
     /// </summary>
-    public bool IsUnusual { get; } = way is not null || HasAttachedServer(subject, plain)
-        || plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0) == 0;
+    public bool IsUnusual => _oddity != Oddity.None;
 
     /// <summary>The latest <see cref="Subscription.Since"/> among the patterns that match.</summary>
     public int Since { get; init; }
