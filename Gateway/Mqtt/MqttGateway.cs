@@ -68,7 +68,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         }
 
         // The mark of a message that is sent with QoS 0 stays, unless a QoS is asked for.
-        ReadOnlySpan<string> replaced = ["Nmqtt-Qos:", MqttQosHeader.Start, "Nats-Stream:", "Nmqtt-Ordered:"];
+        ReadOnlySpan<string> replaced = ["Nmqtt-Qos:", MqttQosHeader.Start, "Nats-Stream:", "Nmqtt-Origin:", "Nmqtt-Ordered:"];
         var headers = HeaderBlock.Rewrite(message.Headers, MqttHeaders.QosLine(qos), asked > 0 ? replaced : replaced[..^1]);
         return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
     }

@@ -160,6 +160,27 @@ public sealed class DenialTests(SharedServer server)
         }
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_will_is_dropped_if_its_user_has_lost_the_right_to_its_topic()
+    {
+        await using var own = new MqttServer
+        {
+            More = "no_auth_user: all, authorization { users: [ { user: all }, { user: device, password: d, permissions { publish { deny: nothing } } } ] }",
+        };
+        using var watcher = await ConnectAsync(await own.GetPortAsync());
+        await watcher.SubscribeAsync([("valve", 0), ("$MQTT/events/disconnected", 0)]);
+        using var device = await ConnectAsync(own.Port, new Hello { Login = ("device", "d"), WillTopic = "valve" });
+        var process = await own.GetAsync();
+        var text = await File.ReadAllTextAsync(process.Launch.Flags[1]);
+        await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace("deny: nothing", "deny: valve", StringComparison.Ordinal));
+        var reloaded = process.WaitForNewLogAsync("Reloaded server configuration");
+        process.Reload();
+        await reloaded;
+
+        device.Reset();
+        Assert.Equal("$MQTT/events/disconnected", (await watcher.ReceiveAsync()).Topic);
+    }
+
     private async Task<Hello> SubscribeAndLeaveAsync(Hello hello, string filter, int qos = 1)
     {
         using var client = await ConnectAsync(await server.GetPortAsync(), hello);

@@ -189,16 +189,7 @@ public sealed class OwnStreamTests(SharedServer server)
         await device.PingAsync();
 
         using var second = await ConnectAsync(small.Port, hello);
-        var order = "";
-        while (order.Length < 3)
-        {
-            // If the first connection has left before it had read the retained messages, this one gets the value too.
-            var message = await second.ReceiveAsync();
-            await second.AckAsync(PubAck, message.Id);
-            order += message.IsRetained ? "" : message.Payload[..1];
-        }
-
-        Assert.Equal("012", order);
+        Assert.Equal("012", $"{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}");
     }
 
     [Fact]

@@ -298,6 +298,27 @@ public sealed class SharedSubscriptionTests(SharedServer server)
         Assert.Equal("0", await second.TakeAsync());
     }
 
+    [Fact]
+    public async Task A_member_whose_window_is_full_of_other_messages_is_passed_over()
+    {
+        var topic = UniqueName.Next("jobs");
+        using var busy = await ConnectAsync(await server.GetPortAsync(), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var idle = await ConnectAsync(server.Port, new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var publisher = await ConnectAsync(server.Port);
+        await busy.SubscribeAsync([($"$share/g/{topic}/long", 1), ($"$share/g/{topic}/short", 1)]);
+        await idle.SubscribeAsync($"$share/g/{topic}/short", 1);
+        await publisher.PublishAsync($"{topic}/long", "long");
+        var job = await busy.ReceiveAsync();
+        foreach (var payload in (string[])["1", "2", "3", "4"])
+        {
+            await publisher.PublishAsync($"{topic}/short", payload);
+        }
+
+        Assert.Equal(("1", "2", "3"), (await idle.TakeAsync(), await idle.TakeAsync(), (await idle.ReceiveAsync()).Payload));
+        await busy.AckAsync(PubAck, job.Id);
+        Assert.Equal("4", await busy.TakeAsync());
+    }
+
     private async Task PublishAsync(int count, int qos = 1, int? port = null)
     {
         using var publisher = await ConnectAsync(port ?? server.Port);

@@ -59,6 +59,40 @@ public sealed class SweepTests
         Assert.False(second.HasSession);
     }
 
+    /// <summary>Both devices acknowledge all but their first message. That of the shared subscription goes to another member.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task A_delivery_that_is_never_acknowledged_holds_the_log_only_for_max_waiting_others()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        using var device = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var member = await ConnectAsync(server.Port);
+        using var slow = await ConnectAsync(server.Port);
+        using var publisher = await ConnectAsync(server.Port);
+        await device.SubscribeAsync("a", 1);
+        await member.SubscribeAsync("$share/g/a", 1);
+        await slow.SubscribeAsync("a", 1);
+        for (var number = 0; number <= 50; number++)
+        {
+            await publisher.PublishAsync("a", $"{number}");
+            await slow.ReceiveAsync();
+            await Task.WhenAll(((Wire[])[device, member]).Select(one => number is 0 or 50 ? (Task)one.ReceiveAsync() : one.TakeAsync()));
+        }
+
+        using var other = await ConnectAsync(server.Port);
+        await other.SubscribeAsync("$share/g/a", 1);
+        await Task.WhenAll(device.ExpectEndAsync(), member.ExpectEndAsync());
+        Assert.Equal(("0", "50"), (await other.TakeAsync(), await other.TakeAsync()));
+        using var back = await ConnectAsync(server.Port, hello);
+        Assert.Equal("50", await back.TakeAsync());
+
+        // It has had none acknowledged, so none has passed its first.
+        await slow.PingAsync();
+        await slow.DisconnectAsync();
+        await using var nats = await server.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 0);
+    }
+
     private static async Task<long> CountAsync(NatsClient nats, string stream) =>
         (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
 }

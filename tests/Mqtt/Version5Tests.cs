@@ -363,5 +363,39 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal(0x95, await small.ExpectEndAsync());
     }
 
+    [Theory, MemberData(nameof(All))]
+    public async Task No_local_keeps_a_session_from_its_own_will(Broker broker)
+    {
+        var hello = Hello.Lasting(5) with { WillTopic = _topic, WillQos = 1 };
+        using var first = await ConnectAsync(await PortAsync(broker), hello);
+        using var other = await ConnectAsync(await PortAsync(broker));
+        await first.SubscribeAsync(_topic, 0x05);
+        await other.SubscribeAsync(_topic, 1);
+        first.Reset();
+        Assert.Equal("gone", await other.TakeAsync());
+        await other.UnsubscribeAsync(_topic);
+        await other.PublishAsync(_topic, "other");
+        using var second = await ConnectAsync(await PortAsync(broker), hello);
+        Assert.Equal("other", await second.TakeAsync());
+    }
+
+    /// <summary>A worker asks a service before it acknowledges its job.</summary>
+    [Theory, MemberData(nameof(All))]
+    public async Task A_subscription_at_a_full_window_gets_messages_of_qos_0(Broker broker)
+    {
+        using var worker = await ConnectAsync(await PortAsync(broker), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var other = await ConnectAsync(await PortAsync(broker));
+        await other.PublishAsync($"{_topic}/unrelated", "value", retain: true);
+        await worker.SubscribeAsync(_topic, 1);
+        await other.PublishAsync(_topic, "1");
+        await other.PublishAsync(_topic, "2");
+        var job = await worker.ReceiveAsync();
+        await worker.SubscribeAsync($"{_topic}/answer");
+        await other.PublishAsync($"{_topic}/answer", "answer", qos: 0);
+        Assert.Equal("answer", await worker.TakeAsync());
+        await worker.AckAsync(PubAck, job.Id);
+        Assert.Equal("2", await worker.TakeAsync());
+    }
+
     private Task<int> PortAsync(Broker broker) => broker == Broker.Bayou ? bayou.GetPortAsync() : mosquitto.GetPortAsync();
 }

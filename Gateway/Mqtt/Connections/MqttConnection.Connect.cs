@@ -184,13 +184,27 @@ internal sealed partial class MqttConnection
             throw new MqttException(ReasonCode.QosNotSupported, "the will has QoS 2, which reject_qos2_publish forbids");
         }
 
-        if (!IsReserved(subject) && Connection.Account.Router.Tree.FindDestinations(subject).TrueForAll(destination => MayBeWill(destination.Subject)))
+        if (MayLeaveWill(subject))
         {
             return new WillRecord(Encoding.UTF8.GetString(subject), block.WrittenSpan.ToArray(), will.Payload, properties.WillDelay);
         }
 
         client.RefusePublish(subject);
         return _isVersion5 ? throw new MqttException(ReasonCode.NotAuthorized, "the user may not publish the will") : null;
+    }
+
+    private bool MayLeaveWill(byte[] subject) =>
+        !IsReserved(subject) && Connection.Account.Router.Tree.FindDestinations(subject).TrueForAll(destination => MayBeWill(destination.Subject));
+
+    /// <summary>Withdraws a will that the user may no longer publish. Not at the reload, since the right may be back before the connection ends.</summary>
+    private void CheckWill(Session session)
+    {
+        using var rights = client.RightsGate.EnterScope();
+        if (session.WillSubject is { } text && Encoding.UTF8.GetBytes(text) is var subject && !MayLeaveWill(subject))
+        {
+            client.RefusePublish(subject);
+            session.Disconnect(keepsWill: false, expiry: null);
+        }
     }
 
     /// <summary>The server says nothing below <c>$SYS.broker</c>, where a bridge of Mosquitto keeps its state.</summary>

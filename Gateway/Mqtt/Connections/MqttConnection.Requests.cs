@@ -38,6 +38,27 @@ internal sealed partial class MqttConnection
         }
     }
 
+    /// <summary>
+    /// Lets the client answer the request of another device. It is told the response topic in the header, and not the reply subject, unless a service
+    /// import has made that subject: the topic then belongs to another account.
+    /// </summary>
+    private PublishedMessage MakeAnswerable(PublishedMessage message)
+    {
+        if (message.ReplyTo.StartsWith("_R_."u8))
+        {
+            return message.Headers.IsEmpty ? message : message with { Headers = HeaderBlock.Rewrite(message.Headers, "", "Nmqtt-Reply:") };
+        }
+
+        if (Connection.Permissions is { } permissions && HeaderBlock.Find(message.Headers, MqttHeaders.Reply) is { IsEmpty: false } response
+            && !response.SequenceEqual(message.ReplyTo))
+        {
+            // The delivery is allowed already. This notes the subject for allow_responses.
+            permissions.AllowDelivery(message with { ReplyTo = response });
+        }
+
+        return message;
+    }
+
     private byte[]? ReplySubjectOf(in ConnectionProperties properties)
     {
         var subject = properties.ResponseSubject!;

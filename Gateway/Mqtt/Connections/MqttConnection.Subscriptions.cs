@@ -45,7 +45,8 @@ internal sealed partial class MqttConnection
         {
             return !_isVersion5 && subscription.QueueGroup is null && _session!.SubscriptionCount > 1 && IsPassedByOlder(record, message)
                 ? AppendResult.Refused
-                : _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
+                : _output!.Pass(
+                    _isVersion5 ? MakeAnswerable(message) : message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
         }
 
         if (subscription.QueueGroup is null)

@@ -323,6 +323,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);
         await session.StopAsync();
         await LeaveSharesAsync(session);
+        CheckWill(session);
         try
         {
             await _account!.Owners.LeaveAsync(session, isSettled, exception => LogNotSaved(logger, Connection, Describe(exception)));

@@ -3,6 +3,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -23,7 +24,18 @@ internal sealed partial class AccountStores
         }
 
         var since = will.Owed?.Since ?? Sessions.Now;
-        var copies = Send(will, retains, epoch);
+        var copies = new WillCopies { Subject = will.Subject, Headers = will.Headers };
+        var retainsFirst = retains && will.Owed is null && !Account.Router.Tree.IsMapped(Encoding.UTF8.GetBytes(will.Subject));
+        if (retainsFirst)
+        {
+            // A subscription that begins at any server meanwhile then gets it as a retained message or as a new one.
+            Retained.Add(copies.Sender, Encoding.UTF8.GetBytes(will.Subject), MessageOf(will), RetainedMessages.FenceOf(epoch));
+            SendTouched(copies.Sender);
+            await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(CallTimes.Of(Time).StepTimeout / 2, Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Send(will, copies, retains && !retainsFirst, epoch);
         await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
         var refused = copies.Sender.Refusals!.TakeAll() ?? [];
         if (will.Owed is { ToRetain: true } && !refused.Exists(Retained.HasRefused))
@@ -52,10 +64,12 @@ internal sealed partial class AccountStores
         };
     }
 
-    private WillCopies Send(WillRecord will, bool retains, long epoch)
+    private static PublishedMessage MessageOf(WillRecord will) =>
+        new() { Subject = Encoding.UTF8.GetBytes(will.Subject), Headers = will.Headers, Payload = will.Payload };
+
+    private void Send(WillRecord will, WillCopies copies, bool retains, long epoch)
     {
-        var copies = new WillCopies { Subject = will.Subject, Headers = will.Headers };
-        var message = new PublishedMessage { Subject = Encoding.UTF8.GetBytes(will.Subject), Headers = will.Headers, Payload = will.Payload };
+        var message = MessageOf(will);
         if (will.Owed is null)
         {
             var dispatcher = Account.Router.CreateDispatcher(isOfClient: true);
@@ -75,7 +89,6 @@ internal sealed partial class AccountStores
         }
 
         SendTouched(copies.Sender);
-        return copies;
     }
 
     [LoggerMessage(3437, LogLevel.Warning, "The MQTT will on {Subject} in account {Account} is not stored, since a stream of MQTT can never take it")]

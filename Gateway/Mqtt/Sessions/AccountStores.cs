@@ -39,7 +39,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         var (log, retained) = (Open(streams.Log), Open(streams.Retained));
         Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
         Log = new MessageLog(log);
-        Retained = new RetainedMessages(retained);
+        Retained = new RetainedMessages(retained, Time);
         LateValues = new LateValues(account.Router, Publishers);
         RollCall = hub is { IsOfCluster: true } ? new RollCall(retained) : null;
 
@@ -117,7 +117,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         dispatcher.RememberTouched(this);
         if (retains)
         {
-            Retained.Add(sender, subject, message, fence);
+            Retained.AddDispatched(sender, subject, message, fence);
         }
 
         if (isLogged && !served.IsEmpty)

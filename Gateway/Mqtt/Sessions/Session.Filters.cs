@@ -1,5 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -10,7 +12,7 @@ internal sealed partial class Session
     private readonly HashSet<string> _unlisted = new(StringComparer.Ordinal);
 
     /// <summary>The places in the retained messages when all subscriptions were recorded; null for none.</summary>
-    private Dictionary<string, ulong?>? _listedPlaces;
+    private Dictionary<string, (ulong? After, ulong? Until)>? _listedPlaces;
 
     /// <summary>Counts the calls of <see cref="Subscribe"/>.</summary>
     private int _changeCount;
@@ -51,6 +53,12 @@ internal sealed partial class Session
             }
 
             _savedFilterBytes ??= _filterBytes;
+            if (table.HasNoLocal && _record.Will is { } will && MqttHeaders.ReadQos(will.Headers) > 0
+                && HeaderBlock.Find(will.Headers, MqttHeaders.Origin).IsEmpty)
+            {
+                var origin = HeaderBlock.Line(MqttHeaders.Origin, Encoding.ASCII.GetBytes(Key));
+                _record = _record with { Will = will with { Headers = HeaderBlock.Rewrite(will.Headers, origin) } };
+            }
         }
 
         MarksOrigin = table.HasNoLocal;
@@ -79,19 +87,27 @@ internal sealed partial class Session
 
         SubscriptionRecord Record(SessionSubscription one)
         {
-            var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null;
-            return place == one.Record.RetainedAfter ? one.Record : one.Record with { RetainedAfter = place };
+            var place = places.Count > 0 && one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : default;
+            return place == (one.Record.RetainedAfter, one.Record.RetainedUntil) ? one.Record
+                : one.Record with { RetainedAfter = place.After, RetainedUntil = place.Until };
         }
     }
 
     /// <summary>Under the lock: the place in the retained messages of each filter that has not been sent all of them.</summary>
-    private Dictionary<string, ulong?> FindRetainedPlaces()
+    private Dictionary<string, (ulong? After, ulong? Until)> FindRetainedPlaces()
     {
-        var places = _retainedReads.ToDictionary(static read => read.Key, static read => (ulong?)read.Value.After, StringComparer.Ordinal);
-        if (_queue.FirstOrDefault(static waiting => waiting.Filter is not null) is { } first)
+        var places = new Dictionary<string, (ulong? After, ulong? Until)>(StringComparer.Ordinal);
+        if (_queue.TryPeek(out var first) && first.Read is { } queued)
         {
             // The queue is filled only when it is empty, so its retained messages are of one subscription.
-            places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
+            places[queued.Subscription.Record.Filter] = (first.Message.Sequence - 1, queued.FirstUntil);
+        }
+
+        foreach (var (filter, read) in _retainedReads)
+        {
+            // A record at a hub has no room for the ends of very many reads. Without its end, a read may repeat a value.
+            var until = places.Count < _stores.Sessions.MaxDeliveries ? read.FirstUntil : null;
+            places[filter] = (Math.Min(read.After, places.GetValueOrDefault(filter).After ?? ulong.MaxValue), until);
         }
 
         return places;

@@ -138,6 +138,7 @@ internal sealed partial class Session : ILogReader
                     throw MqttException.Violation("an acknowledgement is of the wrong kind for its message");
             }
 
+            _members.ForEach(static member => member.OnRoom());
             if (_queue.Count == 0 && _releases.Count == 0 && !_members.Exists(static member => member.HasUnread))
             {
                 return;
@@ -375,7 +376,7 @@ internal sealed partial class Session : ILogReader
         Func<Task<bool>>? fill;
         lock (_gate)
         {
-            fill = _queue.Count > 0 ? null
+            fill = _queue.Count > 0 ? FindWayOutOfPause()
                 : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
                 : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ContinueRetainedAsync(read)
                 : _resumeCount > 0 ? () => Task.FromResult(EndPause())
@@ -387,6 +388,27 @@ internal sealed partial class Session : ILogReader
 
         return fill?.Invoke() ?? Task.FromResult(false);
     }
+
+    /// <summary>Under the lock, while the queue waits for the window. A SUBSCRIBE without retained messages must not keep those of QoS 0 back.</summary>
+    private Func<Task<bool>>? FindWayOutOfPause() => _resumeCount == 0 || _queue.Peek().Read is not null ? null
+        : _retainedReads.Count == 0 ? () => Task.FromResult(EndPause())
+        : _retainedReads.GetAt(0).Value is { HasMessages: false } read ? LookAhead(read)
+        : null;
+
+    private Func<Task<bool>> LookAhead(RetainedRead read) => async () =>
+    {
+        var (messages, next) = await _stores.Retained.ReadAsync(read.Patterns, read.After);
+        lock (_gate)
+        {
+            read.HasMessages = next < read.Until || Array.Exists(messages, read.Wants);
+            if (!read.HasMessages && _retainedReads.GetValueOrDefault(read.Subscription.Record.Filter) == read)
+            {
+                _retainedReads.Remove(read.Subscription.Record.Filter);
+            }
+        }
+
+        return true;
+    };
 
     private async Task<bool> ReadAgainAsync(Delivery delivery)
     {
@@ -455,7 +477,7 @@ internal sealed partial class Session : ILogReader
     private async Task<bool> ReadRetainedAsync(RetainedRead read)
     {
         var record = read.Subscription.Record;
-        var (messages, next) = await _stores.Retained.ReadAsync(read.Subject is { } only ? [only] : read.Subscription.Filter.Patterns, read.After);
+        var (messages, next) = await _stores.Retained.ReadAsync(read.Patterns, read.After);
         lock (_gate)
         {
             if (_retainedReads.GetValueOrDefault(record.Filter) != read)
@@ -464,16 +486,15 @@ internal sealed partial class Session : ILogReader
                 return true;
             }
 
-            // A late read may have sent the value that an empty message clears. So it sends that too, as it would a new one.
-            foreach (var message in messages.Where(one => one.Payload.Length > 0 || read.Subject is not null))
+            foreach (var message in messages)
             {
-                if (message.Sequence <= read.Until && message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
+                if (read.Wants(message) && message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
                 {
                     Enqueue(new Waiting(message, subject)
                     {
                         Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
                         IsRetained = true,
-                        Filter = record.Filter,
+                        Read = read,
                         ShowsRetain = message.Payload.Length > 0 || record.RetainAsPublished,
                         Identifiers = record.Identifier == 0 ? [] : [record.Identifier],
                     });
@@ -639,8 +660,8 @@ internal sealed partial class Session : ILogReader
         /// <summary>Whether it is one of the retained messages, and not of the log.</summary>
         public bool IsRetained { get; init; }
 
-        /// <summary>The filter that has asked for a retained message; null for a repetition, and for a message of the log.</summary>
-        public string? Filter { get; init; }
+        /// <summary>The read that has found a retained message; null for a repetition, and for a message of the log.</summary>
+        public RetainedRead? Read { get; init; }
 
         public bool ShowsRetain { get; set; }
 
@@ -690,7 +711,7 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>The retained messages that a subscription has yet to get.</summary>
-    private sealed class RetainedRead(SessionSubscription subscription, ulong until, ulong logEnd)
+    internal sealed class RetainedRead(SessionSubscription subscription, ulong until, ulong logEnd)
     {
         public ulong Until { get; set; } = until;
 
@@ -702,5 +723,20 @@ internal sealed partial class Session : ILogReader
 
         /// <summary>The only subject to read; null for all of the filter.</summary>
         public string? Subject { get; init; }
+
+        public string[] Patterns => Subject is { } only ? [only] : subscription.Filter.Patterns;
+
+        /// <summary>The <see cref="Until"/> of the connection on which the read has begun; null while that is not known.</summary>
+        public ulong? FirstUntil => (Subject is null ? subscription.Record.RetainedUntil : null) ?? (Until == ulong.MaxValue ? null : Until);
+
+        /// <summary>Whether it may have messages to send, as a look ahead has shown.</summary>
+        public bool HasMessages { get; set; }
+
+        /// <summary>
+        /// A late read may have sent the value that an empty message clears, so it sends that too. A value that was retained while the client was away comes
+        /// from the log, unless it has QoS 0, or has waited for room and so may be older than the subscription.
+        /// </summary>
+        public bool Wants(StoredMessage message) => message.Sequence <= Until && (message.Payload.Length > 0 || Subject is not null)
+            && !(message.Sequence > FirstUntil && MqttHeaders.ReadQos(message.Headers) > 0 && HeldHeader.Read(message.Headers) is null);
     }
 }

@@ -58,7 +58,7 @@ internal sealed partial class Session
                 var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
                 entry = entry with { Denied = DeniedChecksum };
                 _memberships[filter] = member = shares.Add(
-                    filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription, MaxMembers = maxMembers });
+                    filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription, MaxMembers = maxMembers, IsBusy = IsBusy });
                 _members.Add(member);
                 changed.Add(member);
             }
@@ -91,6 +91,15 @@ internal sealed partial class Session
 
         Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.Qos > 0));
         return Task.WhenAll(members.Select(static member => member.Share.SaveAsync()));
+    }
+
+    /// <inheritdoc cref="MemberRecord.IsBusy"/>
+    private bool IsBusy(ShareMember member)
+    {
+        lock (_gate)
+        {
+            return _openCount >= _window && _inFlight.Values.Any(delivery => delivery.IsOpen && delivery.Member != member);
+        }
     }
 
     /// <summary>Under the lock: the member whose messages fill the queue next; null if none has any, or it is the log's turn.</summary>

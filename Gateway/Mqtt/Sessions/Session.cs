@@ -94,6 +94,9 @@ internal sealed partial class Session : IDisposable
         }
     }
 
+    /// <summary>Null without a will.</summary>
+    public string? WillSubject => _record.Will?.Subject;
+
     /// <summary>Whether the end of the connection publishes a retained will without a delay.</summary>
     public bool RetainsWillAtOnce => _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
 

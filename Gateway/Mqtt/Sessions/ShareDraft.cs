@@ -43,10 +43,10 @@ internal sealed class ShareDraft
     public int DroppedCount { get; private set; }
 
     /// <summary>The server of the member that gets the next message; null if no member has room.</summary>
-    public string? NextServer => _members.All.FirstOrDefault(member => RoomOf(member) > 0 && _isReachable(member.Server!))?.Server;
+    public string? NextServer => ListRooms().FirstOrDefault(static one => one.Room > 0).Member?.Server;
 
     /// <summary>The number of messages that the members have room for.</summary>
-    public int Room => _members.All.Sum(RoomOf);
+    public int Room => ListRooms().Sum(static one => one.Room);
 
     /// <summary>Adds a member in place of the session's earlier connections. Does nothing if it is there, or a later connection is.</summary>
     /// <param name="member">The member.</param>
@@ -121,6 +121,16 @@ internal sealed class ShareDraft
         }
     }
 
+    /// <summary>Takes a member's <see cref="MemberRecord.IsBusy"/>.</summary>
+    public void SetBusy(long id, bool isBusy)
+    {
+        if (_members.Find(id) is { Server: not null } member && member.IsBusy != isBusy)
+        {
+            _members.Replace(member with { IsBusy = isBusy });
+            MustBeStored = true;
+        }
+    }
+
     /// <summary>Names the inbox for some of a member's messages, unless they have one.</summary>
     public void BeginMoves(long id, IReadOnlyDictionary<ulong, InboxRecord> inboxes)
     {
@@ -153,8 +163,7 @@ internal sealed class ShareDraft
     /// <param name="maxWaiting">Most messages that are dealt while an older one is kept, since the log keeps them all with it.</param>
     public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next, int maxWaiting = int.MaxValue)
     {
-        var hands = _members.All.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server))
-            .Select(member => new Hand(member, RoomOf(member))).ToList();
+        var hands = ListRooms().Select(static one => new Hand(one.Member, one.Room)).ToList();
         if (hands.Count > 0 && _returned.Count > 0)
         {
             LimitKept(DealReturned(hands), _maxOpen / (hands.Count + 1), maxWaiting);
@@ -265,8 +274,15 @@ internal sealed class ShareDraft
         MustBeStored |= DroppedCount > 0;
     }
 
-    private int RoomOf(MemberRecord member) =>
-        member.Server is null ? 0 : Math.Max(0, Math.Min(member.Window, Math.Max(1, _maxOpen / _members.Count)) - member.Taken.Length);
+    /// <summary>The members that are subscribed and can be reached, in their turn, with the number of messages that each takes.</summary>
+    private IEnumerable<(MemberRecord Member, int Room)> ListRooms()
+    {
+        var present = _members.All.Where(member => member is { Server: not null, Window: > 0 } && _isReachable(member.Server));
+        var areAllBusy = present.All(static member => member.IsBusy);
+        return present.Select(member => (member, member.IsBusy && !areAllBusy ? 0 : RoomOf(member)));
+    }
+
+    private int RoomOf(MemberRecord member) => Math.Max(0, Math.Min(member.Window, Math.Max(1, _maxOpen / _members.Count)) - member.Taken.Length);
 
     /// <summary>A member during one deal.</summary>
     private sealed record Hand(MemberRecord Member, int Room)

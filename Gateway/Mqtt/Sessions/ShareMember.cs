@@ -36,6 +36,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
     private volatile bool _hasUnread;
     private volatile bool _isOver;
+    private volatile bool _wasBusy;
 
     public SharedSubscription Share => share;
 
@@ -46,6 +47,9 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
     /// <summary>The number of members at which it is refused.</summary>
     public required int MaxMembers { private get; init; }
+
+    /// <summary>Asks the session for <see cref="MemberRecord.IsBusy"/>.</summary>
+    public required Predicate<ShareMember> IsBusy { private get; init; }
 
     /// <summary>Whether the shared subscription was full. The member is then over without having been listed.</summary>
     public bool IsRefused { get; private set; }
@@ -95,6 +99,15 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         }
 
         share.WakeIfBehind();
+    }
+
+    /// <summary>Called when the session's window may have room again.</summary>
+    public void OnRoom()
+    {
+        if (_wasBusy)
+        {
+            share.WakeIfBehind();
+        }
     }
 
     /// <summary>Gives a message back, for another member.</summary>
@@ -155,6 +168,8 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     /// <summary>Writes all that the stored record may lack into its next version. Without room, the shared subscription counts as full.</summary>
     public void WriteTo(ShareDraft draft, ulong end, bool hasRoom)
     {
+        // The session calls this member under its own lock, so it is asked outside of this one.
+        var isBusy = _wasBusy = IsBusy(this);
         lock (_gate)
         {
             if (!HasJoined)
@@ -164,6 +179,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
             draft.Describe(Id, _denied, _waits, _stays is null ? _sending : Nothing);
+            draft.SetBusy(Id, isBusy);
             draft.BeginMoves(Id, _moving);
             if (_stays is { } stays)
             {

@@ -100,6 +100,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
+                entry.PassedCount = former?.Floor == entry.Floor && former.Holder?.Id == entry.Holder?.Id ? former.PassedCount : 0;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -374,22 +375,17 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         // Before the newest subscription began, its patterns would count messages that it does not want.
         var (record, max) = (stored.Record.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
         var position = Math.Max(record.Position, record.Subscriptions.Max(static subscription => subscription.Since));
-        var page = await stores.Log.Stream.ScanAsync(entry.Patterns, position, count: 1);
-        var count = page.Messages.Length + (long)page.PendingCount;
+        var count = await CountAsync(entry, position);
         entry.StuckCount = count > max ? entry.StuckCount + 1 : 0;
         var isConnected = record.Server is not null || record.Share?.Members.Any(static member => member.Server is not null) == true;
         if (count <= max || (isConnected && entry.StuckCount < StuckSweeps))
         {
-            return count <= max;
+            return count <= max && (!isConnected || await LimitPassedAsync(entry, record, count));
         }
 
         // A tenth more, so that a session that stays away is not written at every sweep.
         var dropped = count - max + (max / 10);
-        for (var left = dropped; left > 0 && await stores.Log.Stream.ScanAsync(entry.Patterns, position, left) is { Messages: [.., var last] } passed;)
-        {
-            (position, left) = (last.Sequence, left - passed.Messages.Length);
-        }
-
+        position = await SkipAsync(entry, position, dropped);
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
         if (await AbandonAsync(entry.Session, record with { Position = position, Sent = [.. sent] }))
         {
@@ -399,6 +395,65 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         return false;
     }
+
+    /// <summary>
+    /// Ends the connection of a client that has acknowledged too many messages behind one that it leaves open, since the log keeps them all. That one is
+    /// dropped, or goes to another member of its shared subscription. False if the session has to be looked at again.
+    /// </summary>
+    private async Task<bool> LimitPassedAsync(Entry entry, SessionRecord record, long waitingCount)
+    {
+        var (from, max) = (Math.Max(entry.Floor, record.Subscriptions.Max(static subscription => subscription.Since)), settings.Options.Mqtt.MaxWaiting);
+        var openCount = record.Share is null ? record.Sent.Length : entry.Holder is null ? 0 : record.Share.ListOpen().Count();
+        var passed = openCount == 0 || from >= record.Position ? 0 : await CountAsync(entry, from) - waitingCount - openCount;
+        entry.PassedCount = passed > max ? entry.PassedCount + 1 : 0;
+        if (entry.PassedCount < StuckSweeps)
+        {
+            return passed <= max;
+        }
+
+        if (entry.Holder is { } member)
+        {
+            entry.PassedCount = 0;
+            shares.Dismiss(record.ClientId, member.Id, stays: true);
+        }
+        else
+        {
+            var last = await SkipAsync(entry, from, passed - max);
+            var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
+            if (!await AbandonAsync(entry.Session, record with { Sent = [.. sent] }))
+            {
+                return false;
+            }
+
+            bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
+        }
+
+        stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max);
+        return false;
+    }
+
+    /// <summary>The number of messages for a session after a sequence.</summary>
+    private async Task<long> CountAsync(Entry entry, ulong after)
+    {
+        var page = await stores.Log.Stream.ScanAsync(entry.Patterns, after, count: 1);
+        return page.Messages.Length + (long)page.PendingCount;
+    }
+
+    /// <summary>The sequence of the last of so many messages for a session after a sequence.</summary>
+    private async Task<ulong> SkipAsync(Entry entry, ulong after, long count)
+    {
+        while (count > 0 && await stores.Log.Stream.ScanAsync(entry.Patterns, after, count) is { Messages: [.., var last] } passed)
+        {
+            (after, count) = (last.Sequence, count - passed.Messages.Length);
+        }
+
+        return after;
+    }
+
+    [LoggerMessage(3413, LogLevel.Warning,
+        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged that more than {Limit} have passed")]
+    private static partial void LogPassed(ILogger logger, string client, string account, int limit);
 
     [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
     private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
@@ -441,5 +496,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public int LostCount { get; set; }
 
         public int StuckCount { get; set; }
+
+        /// <summary>The member of a shared subscription that has its oldest open message; null for none.</summary>
+        public MemberRecord? Holder => Session.Record?.Share?.Members.FirstOrDefault(member => member.Taken.Contains(Floor + 1));
+
+        /// <summary>Sweeps in a row in which too many messages had passed the oldest open one.</summary>
+        public int PassedCount { get; set; }
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -11,6 +12,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Stores;
 
@@ -20,7 +22,7 @@ namespace Bayou.Gateway.Mqtt.Stores;
 internal readonly record struct HeldSince(ulong End, DateTimeOffset Time);
 
 /// <summary>The retained message of each topic, under the subjects that nats-server has for them. An empty one stands for none. Any thread.</summary>
-internal sealed partial class RetainedMessages(MqttStream stream)
+internal sealed partial class RetainedMessages
 {
     private const string Prefix = ServerStreams.MqttRetainedPrefix;
     private const int PageLength = 256;
@@ -36,13 +38,20 @@ internal sealed partial class RetainedMessages(MqttStream stream)
 
     private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
 
-    private readonly SharedCall<ulong> _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
+    private readonly MqttStream _stream;
+    private readonly TimeProvider _time;
+    private readonly SharedCall<ulong> _end;
 
-    /// <inheritdoc cref="MessageLog.ReadEndAsync"/>
+    /// <summary>The senders of <see cref="AddDispatched"/> since the end was last read. Weak, since it may never be read again.</summary>
+    private readonly ConditionalWeakTable<StreamingConnection, RetainedMessages> _dispatching = [];
+
+    public RetainedMessages(MqttStream stream, TimeProvider time) => (_stream, _time, _end) = (stream, time, new(ReadSettledEndAsync));
+
+    /// <summary>The last sequence, which includes all that was acknowledged before the call, or dispatched at this server.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
 
     /// <summary>Whether fences can be set. They must expire, which a stream of nats-server may not allow.</summary>
-    public bool HasFences => stream.Settings.AllowsTtl;
+    public bool HasFences => _stream.Settings.AllowsTtl;
 
     /// <summary>The headers with which a connection's retained messages are stored only until <see cref="FenceAsync"/>; empty for epoch 0.</summary>
     public static string FenceOf(long epoch) =>
@@ -58,7 +67,7 @@ internal sealed partial class RetainedMessages(MqttStream stream)
 
         try
         {
-            await stream.WriteAsync(Encoding.ASCII.GetBytes(FenceSubjectOf(epoch)), Encoding.ASCII.GetBytes(FenceHeaders), payload: []);
+            await _stream.WriteAsync(Encoding.ASCII.GetBytes(FenceSubjectOf(epoch)), Encoding.ASCII.GetBytes(FenceHeaders), payload: []);
         }
         catch (MqttException exception) when (exception.LacksRoom)
         {
@@ -88,10 +97,10 @@ internal sealed partial class RetainedMessages(MqttStream stream)
     /// <summary>A message that has waited, as it is to be stored now; null if its topic has got a later value meanwhile.</summary>
     public async Task<HeldRecord?> RenewAsync(HeldRecord held, HeldSince since)
     {
-        var message = stream.Open(held);
+        var message = _stream.Open(held);
         try
         {
-            if (await stream.ReadAsync(new MessageQuery(Subject: message.Subject)) is { } current && current.Sequence > since.End
+            if (await _stream.ReadAsync(new MessageQuery(Subject: message.Subject)) is { } current && current.Sequence > since.End
                 && !(HeldHeader.Read(current.Headers) <= since.Time.UtcTicks))
             {
                 return null;
@@ -107,10 +116,10 @@ internal sealed partial class RetainedMessages(MqttStream stream)
     }
 
     /// <inheritdoc cref="MqttStream.HasRefused"/>
-    public bool HasRefused(RefusedPublish refused) => stream.HasRefused(refused);
+    public bool HasRefused(RefusedPublish refused) => _stream.HasRefused(refused);
 
     /// <summary>Whether a message was refused because its connection has been replaced.</summary>
-    public bool IsFenced(RefusedPublish refused) => stream.HasRefused(refused) && refused.Verdict.Reason == PublishRefusal.WrongLastSequence;
+    public bool IsFenced(RefusedPublish refused) => _stream.HasRefused(refused) && refused.Verdict.Reason == PublishRefusal.WrongLastSequence;
 
     /// <summary>Replaces the retained message of a subject. <see cref="MqttStream.Add"/> says when it leaves; null sends it for the server.</summary>
     public void Add(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message, string fence = "")
@@ -118,28 +127,35 @@ internal sealed partial class RetainedMessages(MqttStream stream)
         var headers = MqttHeaders.ToStored(message.Headers, replyTo: []);
         headers = fence.Length == 0 ? headers : HeaderBlock.Rewrite(headers, fence);
         var life = message.Payload.IsEmpty ? ClearedSeconds : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry);
-        if (life is { } seconds && stream.Settings.AllowsTtl)
+        if (life is { } seconds && _stream.Settings.AllowsTtl)
         {
             headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(1, seconds)}\r\n"));
         }
 
         byte[] stored = [.. PrefixBytes, .. subject];
-        stream.Add(sender ?? stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
+        _stream.Add(sender ?? _stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
+    }
+
+    /// <summary>As <see cref="Add"/>, for a message that subscribers have got already. A new subscription can only get it from the stream.</summary>
+    public void AddDispatched(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message, string fence)
+    {
+        Add(sender, subject, message, fence);
+        _dispatching.AddOrUpdate(sender ?? _stream.Server, this);
     }
 
     /// <summary>The sequence of a subject's message; 0 if it has none.</summary>
-    public async Task<ulong> ReadSequenceAsync(string subject) => (await stream.ReadAsync(new MessageQuery(Subject: Prefix + subject)))?.Sequence ?? 0;
+    public async Task<ulong> ReadSequenceAsync(string subject) => (await _stream.ReadAsync(new MessageQuery(Subject: Prefix + subject)))?.Sequence ?? 0;
 
     /// <summary>Reads a page of the matching messages, also empty ones, with the sequence after which the next page begins; null after the last.</summary>
     public async Task<(StoredMessage[] Messages, ulong? Next)> ReadAsync(string[] patterns, ulong after)
     {
         var filters = Array.ConvertAll(patterns, static pattern => Prefix + pattern);
-        var page = await stream.ReadNextAsync(filters, after, PageLength);
+        var page = await _stream.ReadNextAsync(filters, after, PageLength);
         return (Array.ConvertAll(page.Messages, Open), page is { PendingCount: > 0, Messages: [.., var last] } ? last.Sequence : null);
     }
 
     /// <summary>Reads a message again; null if it has been replaced.</summary>
-    public async Task<StoredMessage?> ReadAsync(ulong sequence) => await stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
+    public async Task<StoredMessage?> ReadAsync(ulong sequence) => await _stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
 
     private static string FenceSubjectOf(long epoch) => string.Create(CultureInfo.InvariantCulture, $"fence.{epoch:x}");
 
@@ -172,6 +188,16 @@ internal sealed partial class RetainedMessages(MqttStream stream)
             // Not nats-server's JSON, but a payload of a NATS client that begins like it.
             return null;
         }
+    }
+
+    private async Task<ulong> ReadSettledEndAsync()
+    {
+        var storing = _dispatching.Select(static entry => entry.Key).ToList().FindAll(_dispatching.Remove)
+            .ConvertAll(static sender => sender.WhenPublishesCompletedAsync());
+
+        // A sender may also wait for another stream, which must not hold up subscriptions for long.
+        await Task.WhenAll(storing).WaitAsync(CallTimes.Of(_time).StepTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (await _stream.InspectAsync(new StreamQuestion())).LastSequence;
     }
 
     private sealed record JsonMessage(byte[]? Msg, int Flags);

@@ -82,7 +82,7 @@ internal sealed record SessionRecord
         Position = 0,
         Sent = [],
         Share = Share?.UpTo(0),
-        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0 }),
+        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0, RetainedUntil = null }),
     };
 
     /// <summary>The session once its connection has ended.</summary>
@@ -119,6 +119,9 @@ internal sealed record SubscriptionRecord
 
     /// <summary>The sequence after which retained messages are still to be sent; null if none are.</summary>
     public ulong? RetainedAfter { get; init; }
+
+    /// <summary>While some are, their end when the subscription began; null if that is not known. Later ones of QoS 1 and 2 come from the log.</summary>
+    public ulong? RetainedUntil { get; init; }
 }
 
 /// <summary>A message that was sent with QoS 1 or 2.</summary>

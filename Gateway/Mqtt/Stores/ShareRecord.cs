@@ -64,6 +64,9 @@ internal sealed record MemberRecord
     /// <summary>Most messages that it may have at a time; 0 once it has unsubscribed, and only completes those that it has.</summary>
     public int Window { get; init; }
 
+    /// <summary>Whether its session's window is full, and also has other messages than these. It is then passed over, unless all members are.</summary>
+    public bool IsBusy { get; init; }
+
     /// <summary>The sequences that were dealt to it, and that it has not completed.</summary>
     public ulong[] Taken { get; init => field = value ?? []; } = [];
 

@@ -20,15 +20,15 @@ public sealed class HubStreamTests : IDisposable
 {
     private const string Prefix = "$MQTT.at.shop.log.";
 
+    private readonly FakeTimeProvider _time = new();
     private readonly SubjectRouter _router = new();
     private readonly HubApi _hub;
     private readonly HubStream _stream;
 
     public HubStreamTests()
     {
-        var time = new FakeTimeProvider();
-        _hub = new HubApi(new Account("A", _router, time), "hub", "$MQTT.at.shop.", time);
-        var services = new StreamServices(Grains: null!, Channels: null!, Backlog: null!, Encryption: null!, time, Logger: null!);
+        _hub = new HubApi(new Account("A", _router, _time), "hub", "$MQTT.at.shop.", _time);
+        var services = new StreamServices(Grains: null!, Channels: null!, Backlog: null!, Encryption: null!, _time, Logger: null!);
         _stream = new HubStream(new StreamSettings { Name = "LOG", Subjects = [Prefix + ">"], Created = 0 }, _hub, 1 << 20, services);
     }
 
@@ -84,7 +84,7 @@ public sealed class HubStreamTests : IDisposable
     [Fact]
     public async Task RetainedMessageThatWaits_IsLeftToTheRulesForRefusals_IfTheHubIsAway()
     {
-        var (retained, held) = (new RetainedMessages(_stream), NewRecord.Of("a"u8, replyTo: [], messageId: [], headers: [], "on"u8).Hold());
+        var (retained, held) = (new RetainedMessages(_stream, _time), NewRecord.Of("a"u8, replyTo: [], messageId: [], headers: [], "on"u8).Hold());
         Assert.Null(await retained.MarkAsync(DateTimeOffset.UnixEpoch));
         Assert.NotNull(await retained.RenewAsync(held, new HeldSince(End: 0, DateTimeOffset.UnixEpoch)));
     }
@@ -94,7 +94,7 @@ public sealed class HubStreamTests : IDisposable
     public async Task RetainedMessageThatWaits_IsGivenUpOnlyForALaterValue_AlsoOneAtTheSizeLimit(int? otherTicks, bool isKept)
     {
         var headers = "NATS/1.0\r\nNmqtt-Pub:2\r\nNmqtt-Retain: 1\r\n\r\n"u8.ToArray();
-        var (retained, since) = (new RetainedMessages(_stream), new HeldSince(End: 0, DateTimeOffset.UnixEpoch));
+        var (retained, since) = (new RetainedMessages(_stream, _time), new HeldSince(End: 0, DateTimeOffset.UnixEpoch));
         var other = NewRecord.Of("a"u8, replyTo: [], messageId: [], headers, new byte[(1 << 20) - headers.Length]).Hold();
         other = otherTicks is { } ticks ? (await retained.RenewAsync(other, since with { Time = since.Time.AddTicks(ticks) }))! : other;
         var hub = Answer(Prefix + ">", static _ => """{ "stream": "LOG", "seq": 1 }""");

@@ -1,0 +1,129 @@
+using System.Text;
+using Bayou.TestKit;
+using NATS.Client.Core;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>Requests of version 5 are answered across permissions, accounts and leaf connections.</summary>
+[Trait("Stage", "extended")]
+public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<RequestTests.Servers>
+{
+    private static readonly byte[] Correlation = [0x09, .. Binary([7, 0, 7])];
+
+    private readonly string _name = UniqueName.Next("name");
+
+    [Theory, InlineData(0, false), InlineData(0, true), InlineData(1, true)]
+    public async Task A_device_that_may_only_answer_can_do_so(int qos, bool hasCorrelation)
+    {
+        using var responder = await ConnectAsync(await servers.Hub.GetPortAsync(), new Hello(5) { Login = ("responder", "r") });
+        await responder.SubscribeAsync($"ask/{_name}", qos);
+        using var asker = await AskAsync(servers.Hub.Port, login: null, qos, hasCorrelation);
+        await AnswerAsync(responder);
+        await ExpectAnswerAsync(asker, hasCorrelation);
+    }
+
+    [Theory, InlineData(0, false), InlineData(1, true)]
+    public async Task A_device_answers_a_request_from_another_account(int qos, bool hasCorrelation)
+    {
+        using var responder = await ConnectAsync(await servers.Hub.GetPortAsync(), 5);
+        await responder.SubscribeAsync($"ask/{_name}", qos);
+        using var asker = await AskAsync(servers.Hub.Port, ("guest", "g"), qos, hasCorrelation);
+        await AnswerAsync(responder);
+        await ExpectAnswerAsync(asker, hasCorrelation);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_service_at_the_hub_answers_a_device_at_a_leaf(bool hasCorrelation)
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await nats.Connection.SubscribeCoreAsync<string>($"ask.{_name}");
+        await using var near = await servers.Leaf.ConnectNatsAsync();
+        await using var probes = await nats.Connection.SubscribeCoreAsync<string>($"probe.{_name}");
+        await Eventually.HoldsAsync(async () =>
+        {
+            await near.PublishAsync($"probe.{_name}", "there?");
+            return probes.Msgs.TryRead(out _);
+        });
+
+        using var asker = await AskAsync(servers.Leaf.Port, login: null, qos: 0, hasCorrelation);
+        await (await requests.Msgs.ReadAsync()).ReplyAsync("answer");
+        await ExpectAnswerAsync(asker, hasCorrelation);
+    }
+
+    /// <summary>Programs pass the headers of a request on for their traces.</summary>
+    [Fact]
+    public async Task An_answer_with_the_headers_of_its_request_is_not_the_askers_own_message()
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await nats.Connection.SubscribeCoreAsync<string>($"ask.{_name}");
+        await nats.Connection.PingAsync();
+        using var asker = await AskAsync(servers.Hub.Port, login: null, qos: 1, hasCorrelation: false, options: 0x05);
+        var request = await requests.Msgs.ReadAsync();
+        await request.ReplyAsync("answer", new NatsHeaders(request.Headers!.ToDictionary()));
+        await ExpectAnswerAsync(asker, hasCorrelation: false);
+    }
+
+    private static async Task AnswerAsync(Wire responder)
+    {
+        var properties = (await responder.ReceiveAsync()).Properties;
+        var at = Array.IndexOf(properties, (byte)0x08);
+        var topic = Encoding.UTF8.GetString(properties.AsSpan(at + 3, properties[at + 2]));
+        Assert.Equal(0, await responder.PublishAsync(topic, "answer", properties: properties.AsSpan().IndexOf(Correlation) >= 0 ? Correlation : []));
+    }
+
+    private static async Task ExpectAnswerAsync(Wire asker, bool hasCorrelation)
+    {
+        var answer = await asker.ReceiveAsync();
+        Assert.Equal(("answer", hasCorrelation), (answer.Payload, answer.Properties.AsSpan().IndexOf(Correlation) >= 0));
+    }
+
+    private async Task<Wire> AskAsync(int port, (string, string)? login, int qos, bool hasCorrelation, int options = 0)
+    {
+        var asker = await ConnectAsync(port, new Hello(5) { Login = login });
+        await asker.SubscribeAsync($"answer/{_name}", options);
+        byte[] properties = [0x08, .. Text($"answer/{_name}"), .. hasCorrelation ? Correlation : []];
+        await asker.SendAsync(asker.EncodePublish($"ask/{_name}", "question", qos, id: 1, properties: properties));
+        if (qos > 0)
+        {
+            await asker.ExpectAckAsync(PubAck, 1);
+        }
+
+        return asker;
+    }
+
+    public sealed class Servers : IAsyncDisposable
+    {
+        public Servers()
+        {
+            var port = FreePort.Find();
+            Leaf = new() { More = $$"""leafnodes { remotes: [ { url: "nats://home:h@127.0.0.1:{{port}}" } ] }""" };
+            Hub = new()
+            {
+                More = $$"""
+                    leafnodes { listen: "127.0.0.1:{{port}}" }
+                    no_auth_user: home
+                    accounts {
+                      HOME {
+                        jetstream: enabled
+                        exports: [ { service: "ask.*" } ]
+                        users: [ { user: home, password: h }, { user: responder, password: r, permissions { allow_responses: true } } ]
+                      }
+                      GUEST { jetstream: enabled, users: [ { user: guest, password: g } ], imports: [ { service { account: HOME, subject: "ask.*" } } ] }
+                    }
+                    """,
+            };
+        }
+
+        public MqttServer Hub { get; }
+
+        public MqttServer Leaf { get; }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Leaf.DisposeAsync();
+            await Hub.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using Bayou.TestKit;
+using NATS.Client.Core;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A subscription ends up with the present value of each topic, however its beginning and a new value meet.</summary>
+public sealed class RetainedTests(SharedServer server)
+{
+    private readonly string _name = UniqueName.Next("name");
+
+    /// <summary>Each round subscribes as soon as others have got the new value, when the stream may not have it yet.</summary>
+    [Theory, InlineData("will"), InlineData("nats"), InlineData("mapping")]
+    public async Task A_subscription_gets_the_value_that_others_have_just_got(string way)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        for (var round = 0; round < 20; round++)
+        {
+            var level = $"{_name}-{round}";
+            using var device = await ConnectAsync(server.Port, way == "will" ? new Hello { WillTopic = $"new/{level}", IsWillRetained = true } : new Hello());
+            using var early = await ConnectAsync(server.Port);
+            using var late = await ConnectAsync(server.Port);
+            await device.PublishAsync($"new/{level}", "online", retain: true);
+            await early.SubscribeAsync($"new/{level}");
+            Assert.Equal("online", await early.TakeAsync());
+            await (way switch
+            {
+                "will" => device.SendAsync([0, 0]),
+                "nats" => nats.PublishAsync($"new.{level}", "gone", new NatsHeaders { ["Nmqtt-Retain"] = "1" }).AsTask(),
+                _ => device.PublishAsync($"old/{level}", "gone", qos: 0, retain: true),
+            });
+
+            Assert.Equal("gone", await early.TakeAsync());
+            if (way == "will")
+            {
+                // Subscriptions at other servers see only the stream.
+                Assert.Equal("gone", (await nats.RequestAsync<string>($"$JS.API.DIRECT.GET.$MQTT_rmsgs.$MQTT.rmsgs.new.{level}")).Data);
+            }
+
+            await late.SubscribeAsync($"new/{level}");
+            Assert.Equal("gone", await late.TakeAsync());
+        }
+    }
+
+    /// <summary>Nothing waits for a value of QoS 0, so that one must come as a retained message.</summary>
+    [Fact]
+    public async Task A_session_that_leaves_during_its_retained_messages_gets_later_values_once()
+    {
+        var hello = Hello.Lasting(5) with { Properties = [0x11, .. Four(3600), 0x21, .. Two(1)] };
+        using var device = await ConnectAsync(await server.GetPortAsync());
+        foreach (var name in (string[])["sent", "unsent", "replaced"])
+        {
+            await device.PublishAsync($"{_name}/{name}", name, retain: true);
+        }
+
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.SubscribeAsync($"{_name}/+", 1);
+        Assert.Equal("sent", (await first.ReceiveAsync()).Payload);
+        await first.DisconnectAsync();
+        await device.PublishAsync($"{_name}/replaced", "with QoS 0", qos: 0, retain: true);
+        await device.PublishAsync($"{_name}/later", "with QoS 1", retain: true);
+
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal("sent", (await second.ReceiveAsync()).Payload);
+        await second.DisconnectAsync();
+        using var third = await ConnectAsync(server.Port, hello);
+        foreach (var payload in (string[])["sent", "with QoS 1", "unsent", "with QoS 0"])
+        {
+            Assert.Equal(payload, await third.TakeAsync());
+        }
+
+        await device.PublishAsync($"{_name}/last", "last");
+        Assert.Equal("last", await third.TakeAsync());
+    }
+}
