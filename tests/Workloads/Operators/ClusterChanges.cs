@@ -100,6 +100,45 @@ public sealed class ClusterChanges(SiteOperator hands, Random random)
         }
     }
 
+    /// <summary>
+    /// Ends a server and destroys its disk, unless more than one expendable stream would be lost. The cluster must get over that without it: only when it is
+    /// gone, and every group has a majority again, does an empty server take its name.
+    /// </summary>
+    public async Task LoseForGoodAsync(Server server, string expendable)
+    {
+        var (asked, isLost) = (OtherThan(server), false);
+        await hands.HoldAsync(server, async () =>
+        {
+            await server.Machine.KillAsync();
+            await World.WaitAsync(2);
+            isLost = await LosesNothingAsync(server, asked, expendable);
+            if (!isLost)
+            {
+                return;
+            }
+
+            hands.Workload.Tell($"destroys the disk of {server}");
+            server.Machine.ReplaceDisk();
+            var result = new CommandResult(CommandResult.Killed, "", "");
+            await hands.RequireAsync("operator: a lost server is never removed", () => $"{server} at {asked}: {result.Output}{result.Errors}", async () =>
+            {
+                asked = OtherThan(server);
+                await hands.HoldAsync(asked, async () => result = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--no-wait"]));
+                return IsGone(result);
+            });
+
+            List<JsonNode>? stuck = null;
+            await hands.RequireAsync(
+                "cluster: a group has no majority after a lost server is removed",
+                () => $"{server}: {stuck?.FirstOrDefault()?.ToJsonString()}",
+                async () => (stuck = (await hands.ReadGroupsAsync(asked))?.FindAll(static group => !(bool)group["quorum"]!)) is []);
+        });
+        if (isLost)
+        {
+            await RejoinAsync(server, asked, "a server is lost for good");
+        }
+    }
+
     /// <summary>Removes a live server, which hands over what it has; false if it has stayed.</summary>
     public async Task<bool> RemoveAsync(Server server)
     {
@@ -177,10 +216,10 @@ public sealed class ClusterChanges(SiteOperator hands, Random random)
     }
 
     /// <summary>Whether the manual says so for a server that is down: the dry run warns of no loss, and each group keeps at least half of its copies.</summary>
-    private async Task<bool> LosesNothingAsync(Server server, Server asked)
+    private async Task<bool> LosesNothingAsync(Server server, Server asked, string? expendable = null)
     {
         var plan = await hands.RunAsync(asked, ["cluster", "remove", server.Name, "--dry-run"]);
-        if (!plan.IsDone || $"{plan.Output}{plan.Errors}".Contains(OnlyCopy, StringComparison.Ordinal)
+        if (!plan.IsDone || $"{plan.Output}{plan.Errors}".Split('\n').Any(WarnsOfLoss)
             || await hands.ReadGroupsAsync(asked) is not { } groups || !groups.TrueForAll(KeepsEnough))
         {
             return false;
@@ -189,11 +228,14 @@ public sealed class ClusterChanges(SiteOperator hands, Random random)
         _halved.AddRange(groups.Where(static group => !(bool)group["quorum"]!).Select(static group => (long)group["group"]!));
         return true;
 
+        bool WarnsOfLoss(string line) => line.Contains(OnlyCopy, StringComparison.Ordinal)
+            && (expendable is null || !line.Contains($"{OnlyCopy} stream {expendable}. ", StringComparison.Ordinal));
+
         bool KeepsEnough(JsonNode group)
         {
             var replicas = group["replicas"]!.AsArray();
             var others = replicas.Where(replica => (string?)replica!["node_id"] != server.Name).ToList();
-            return others.Count == replicas.Count
+            return others.Count == replicas.Count || (expendable is not null && (string?)group["stream"] == expendable)
                 || (!(bool)group["moving"]! && others.Exists(static replica => (bool)replica!["voter"]!)
                     && others.TrueForAll(static replica => (string?)replica!["state"] == "ok"));
         }
