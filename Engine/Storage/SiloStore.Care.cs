@@ -64,11 +64,13 @@ public sealed partial class SiloStore
     /// appends. Called by the group's owner after its last write of the old replica, with no import under way, and not from a callback of the store. Blocks
     /// on the disk.
     /// </summary>
-    public void Quarantine(GroupId group)
+    /// <param name="group">The replica's group.</param>
+    /// <param name="keepsFiles">False for a replica that is merely in the way of its successor: its segments are deleted instead.</param>
+    public void Quarantine(GroupId group, bool keepsFiles = true)
     {
         using (Change())
         {
-            var number = QuarantineFolder.NextNumber(_disk, group);
+            var number = keepsFiles ? QuarantineFolder.NextNumber(_disk, group) : QuarantineFolder.Nowhere;
             OpenLog(group).Close();
             Append(new JournalWrite { Group = group, Quarantine = number });
             WaitFor(JournalCommand.Barrier);

@@ -10,6 +10,9 @@ namespace Bayou.Storage.Disk;
 /// </summary>
 internal static class QuarantineFolder
 {
+    /// <summary>The number for segments that are deleted instead. An earlier version that finds it in the journal keeps them like any others.</summary>
+    public const uint Nowhere = int.MaxValue;
+
     private const string Root = "quarantine";
 
     /// <summary>Returns a quarantine number that the group has not used.</summary>
@@ -27,22 +30,32 @@ internal static class QuarantineFolder
     public static void Move(IDisk disk, GroupId group, uint number)
     {
         var folder = $"{Root}/{group.Value:x16}-{number}";
-        disk.CreateDirectory(Root);
-        disk.CreateDirectory(folder);
+        var isKept = number != Nowhere;
+        if (isKept)
+        {
+            disk.CreateDirectory(Root);
+            disk.CreateDirectory(folder);
+        }
+
         foreach (var name in disk.List(SegmentKey.FolderOf(group)))
         {
-            if (SegmentKey.TryParse(group, name, out var key))
+            var isSegment = SegmentKey.TryParse(group, name, out var key);
+            if (isSegment && isKept)
             {
                 disk.Rename(key.Path, $"{folder}/{name}");
             }
-            else if (SegmentKey.IsIndex(name))
+            else if (isSegment || SegmentKey.IsIndex(name))
             {
                 disk.Delete($"{SegmentKey.FolderOf(group)}/{name}");
             }
         }
 
-        disk.SyncDirectory(folder);
-        disk.SyncDirectory(Root);
+        if (isKept)
+        {
+            disk.SyncDirectory(folder);
+            disk.SyncDirectory(Root);
+        }
+
         disk.DeleteEmptyDirectory(SegmentKey.FolderOf(group));
         disk.SyncDirectory(SegmentKey.RootFolder);
     }

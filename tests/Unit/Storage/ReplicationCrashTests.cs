@@ -153,8 +153,10 @@ public sealed class ReplicationCrashTests : IDisposable
         }
     }
 
-    [Fact]
-    public void Quarantine()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Quarantine(bool keepsFiles)
     {
         var before = new Dictionary<string, byte[]>();
         CutEverywhere(
@@ -167,7 +169,7 @@ public sealed class ReplicationCrashTests : IDisposable
             {
                 if (store.Groups.Count > 0 && store.OpenLog(Orders).LastSequence == CheckedIn)
                 {
-                    store.Quarantine(Orders);
+                    store.Quarantine(Orders, keepsFiles);
                     promised.Add("quarantine");
                 }
 
@@ -201,6 +203,12 @@ public sealed class ReplicationCrashTests : IDisposable
             },
             disk =>
             {
+                if (!keepsFiles)
+                {
+                    Assert.Empty(disk.List("quarantine"));
+                    return;
+                }
+
                 // Whatever happened, every byte of the old replica is somewhere.
                 var kept = disk.List("quarantine").SelectMany(folder => disk.List($"quarantine/{folder}").Select(name => $"quarantine/{folder}/{name}"))
                     .Concat(Segments(disk))
