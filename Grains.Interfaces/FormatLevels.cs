@@ -84,6 +84,9 @@ public static class FormatLevels
     /// <summary>A server that knows this level answers whether an empty one may replace a member. The level need not be in force.</summary>
     public const int Replacements = 5;
 
+    /// <summary>Servers that get no replicas because of the tag <c>!jetstream</c>. An older server would place them differently.</summary>
+    public const int ExcludedServers = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -57,7 +57,7 @@ internal sealed partial class AwakeReplica
         _idle = new IdleClock(services.Options.HibernateTicks);
         _pull = new SnapshotPull(replica, services);
         _recovery = new LogRecovery(replica, services);
-        _lost = new LostMajority(replica, services);
+        _lost = new LostMajority(replica, services, _recovery);
         _repair = new SegmentRepair(replica, services);
         _reads = new ReadBarriers(services);
         var options = OptionsFor(replica, services, position, memberships);

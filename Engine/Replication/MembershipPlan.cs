@@ -104,6 +104,13 @@ internal sealed record WantedMembers(IReadOnlyList<ulong> Voters, IReadOnlyColle
     /// <summary>Members that the metadata has let go of. One that still votes was on a lost silo that an operator has removed.</summary>
     public IReadOnlyList<ulong> Former { get; init; } = [];
 
+    /// <summary>Whether the first silo was replaced by the second one, which is gone too.</summary>
+    public Func<SiloNumber, SiloNumber, bool> WasReplacedBy { get; init; } = static (_, _) => false;
+
+    /// <summary>Whether the metadata has let go of a member. An operator who removes a server also gives up the one that it has replaced.</summary>
+    public bool IsFormer(ulong member) => new ReplicaId(member) is var id && Former.Select(static former => new ReplicaId(former))
+        .Any(former => former.Silo == id.Silo ? former.Incarnation >= id.Incarnation : WasReplacedBy(id.Silo, former.Silo));
+
     /// <summary>Whether the group has exactly the wanted members.</summary>
     public bool AreMet(ConfState current) =>
         current.VotersOutgoing.Count == 0

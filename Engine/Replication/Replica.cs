@@ -86,6 +86,9 @@ internal sealed partial class Replica
     /// <summary>Called when the group goes on without lost voters; with true if committed entries may be lost with them.</summary>
     public Action<Replica, bool> MajorityLost { get; set; } = static (_, _) => { };
 
+    /// <summary>Called when damage has lasted and only an operator may end it, with the silos that it waits for; with none if there is no other copy.</summary>
+    public Action<IReadOnlyList<SiloNumber>> StaysDamaged { get; set; } = static _ => { };
+
     /// <summary>Whether the replica has a vote, needs none of the voters that it replaces, and is not fetching a snapshot. Any thread.</summary>
     public bool IsCurrent => Membership is { VotersOutgoing.Count: 0 } members && members.Voters.Contains(Id.Value) && _driver is not { IsFetching: true };
 

@@ -36,6 +36,11 @@ public sealed partial class ClusterAdministration
             var result = await ChangeAsync(node, dryRun, (known, summary, silo) =>
             {
                 var isLost = !known.IsAlive(silo);
+                if (dryRun && isLost)
+                {
+                    summary = PretendToMakeWay(silo, known, summary);
+                }
+
                 isTooSoon = isLost && !dryRun && host.Services.Liveness.SilenceOf(silo, askedAt) < LostAfter;
                 return isTooSoon ? Change.None("") : PlanRemoval(known, summary, silo, isLost);
             });
@@ -50,7 +55,8 @@ public sealed partial class ClusterAdministration
     {
         var node = known.NameOf(silo);
         var command = host.Metadata.WithZones(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } });
-        var after = known.Metadata.Preview(command, out var result);
+        var moves = known.Metadata.PlanMoves(silo, command.ZoneTag, other => !known.IsAlive(other) ? 2 : known.Metadata.Silos.All[other].IsDrained ? 1 : 0);
+        var after = known.Metadata.Preview(command, out var result, moves);
         var losses = isLost ? RemovalCheck.LossesOf(silo, after, known, summary) : new([], [], []);
         if (known.Metadata.Silos.All[silo].IsLeaving && losses is { Emptied: [], Released: [] })
         {
@@ -69,6 +75,7 @@ public sealed partial class ClusterAdministration
             : new Change(command, isLost ? $"{node} is down, and is removed for good." : $"{node} is removed as soon as others have what it has.")
             {
                 Warnings = [.. losses.Warnings, .. RemovalCheck.Warnings(known.Metadata, after)],
+                Moves = moves,
                 Finish = () => GiveUpAsync(silo, losses),
             };
     }
@@ -87,6 +94,24 @@ public sealed partial class ClusterAdministration
         }
 
         return new AdminResult { Outcome = AdminOutcome.Done, Message = "" };
+    }
+
+    /// <summary>Does for a dry run what <see cref="MakeWayAsync"/> would do, to the view's own copy of the metadata.</summary>
+    private ClusterSummary PretendToMakeWay(SiloNumber next, ClusterView known, ClusterSummary summary)
+    {
+        foreach (var silo in known.Metadata.Silos.Leaving.Where(silo => silo != next && RemovalCheck.MayMakeWay(silo, known, summary)).ToList())
+        {
+            foreach (var placement in known.Metadata.Channels.Values.Where(placement => placement.On(silo) is not null).ToList())
+            {
+                var settle = new SettleGroup { Group = placement.Group.Value, Replicas = { placement.On(silo)!.Value.Value } };
+                known.Metadata.Apply(new MetadataCommand { SettleGroup = settle });
+            }
+
+            known.Metadata.Apply(new MetadataCommand { ForgetSilo = new ForgetSilo { Silo = silo.Value } });
+            summary = ClusterSummarizer.Of(known, addresses.AddressOf, summary.Unanswered);
+        }
+
+        return summary;
     }
 
     /// <summary>Removes a lost silo's replicas from the metadata, for groups that cannot report the removal themselves.</summary>

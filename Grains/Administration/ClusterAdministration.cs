@@ -92,10 +92,11 @@ public sealed partial class ClusterAdministration(
             return new AdminResult { Outcome = change.IsRefused ? AdminOutcome.Refused : AdminOutcome.Unchanged, Message = change.Message };
         }
 
-        var after = known.Metadata.Preview(host.Metadata.WithZones(command), out var result);
+        var after = known.Metadata.Preview(host.Metadata.WithZones(command), out var result, change.Moves);
         var moves = PlacementDifference.Between(known.Metadata, after);
         if (!dryRun && result.Error is null)
         {
+            await host.Metadata.MoveAsync(change.Moves);
             result = await host.Metadata.ChangeSiloAsync(command);
 
             // Wait until the change is applied here, so that the next request to this silo sees it.
@@ -139,7 +140,10 @@ public sealed partial class ClusterAdministration(
         }
         catch (ReplicaUnavailableException exception)
         {
-            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"Nothing can be changed now. {exception.Message}" };
+            var advice = host.AbsentPeers is [_, ..] absent
+                ? $" If this lasts, start {string.Join(", ", absent)}. If that is lost for good, \"bayou recover\" makes a server a cluster of its own."
+                : "";
+            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"Nothing can be changed now. {exception.Message}{advice}" };
         }
     }
 
@@ -188,6 +192,9 @@ public sealed partial class ClusterAdministration(
         public bool IsRefused { get; private init; }
 
         public IReadOnlyList<string> Warnings { get; init; } = [];
+
+        /// <summary>Are proposed before the command.</summary>
+        public IReadOnlyList<MoveReplica> Moves { get; init; } = [];
 
         /// <summary>Runs once the command is applied here.</summary>
         public Func<Task> Finish { get; init; } = static () => Task.CompletedTask;

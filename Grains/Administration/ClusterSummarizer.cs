@@ -74,7 +74,7 @@ internal sealed class ClusterSummarizer
 
     private GroupSummary GroupOf(string channel, ChannelPlacement placement) =>
         Describe(placement.Group.Value, channel, placement.Replicas, [], placement.Leaving,
-            Math.Min(placement.Wanted, _known.Metadata.Silos.Active.Count()));
+            Math.Min(placement.Wanted, _known.Metadata.Silos.Active.Count(silo => !_known.Metadata.IsExcluded(silo) || placement.IsKeptOn(silo))));
 
     private GroupSummary Describe(
         ulong group, string? channel, IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners, IReadOnlyList<ulong> leaving, int wanted)

@@ -84,7 +84,7 @@ internal static class RemovalCheck
     {
         var losses = new Losses([], [], []);
         var withoutQuorum = summary.Groups.Where(static group => !group.Quorum).Select(static group => group.Group).ToHashSet();
-        var tooDamaged = summary.Groups.Where(IsTooDamaged).Select(static group => group.Group).ToHashSet();
+        var tooDamaged = summary.Groups.Where(group => IsTooDamaged(group, known)).Select(static group => group.Group).ToHashSet();
         var (name, doubtful) = (known.NameOf(silo), new List<string>());
         foreach (var (channel, placement) in known.Metadata.Channels.Where(channel => channel.Value.On(silo) is not null))
         {
@@ -129,9 +129,21 @@ internal static class RemovalCheck
     }
 
     /// <summary>Whether a group has no leader, and could elect one only with the vote of a damaged replica, which may wait for the lost silo.</summary>
-    private static bool IsTooDamaged(GroupSummary group) => group is { Leader: null, Damaged: true }
-        && 2 * group.Replicas.Count(static replica => replica is { Voter: true, State: not (ReplicaState.Down or ReplicaState.Damaged) })
-            <= group.Replicas.Count(static replica => replica.Voter);
+    private static bool IsTooDamaged(GroupSummary group, ClusterView known)
+    {
+        if (group is not { Leader: null, Channel: { } channel })
+        {
+            return false;
+        }
+
+        // The summary calls a replica that is to leave leaving, damaged or not. And a server that was not heard since this one's start is not called down.
+        var placement = known.Metadata.Channels[channel];
+        var damaged = placement.Replicas.Concat(placement.Leaving).Where(replica => known.Find(group.Group, replica) is { IsDamaged: true })
+            .Select(replica => known.NameOf(new ReplicaId(replica).Silo)).ToList();
+        var voters = group.Replicas.Where(static replica => replica.Voter).ToList();
+        return (group.Damaged || damaged.Count > 0)
+            && 2 * voters.Count(voter => voter.State is not (ReplicaState.Down or ReplicaState.Unknown) && !damaged.Contains(voter.NodeId)) <= voters.Count;
+    }
 
     private static string Name(List<string> channels, int limit) =>
         string.Join(", ", channels.Take(limit).Select(static channel => new ChannelName(channel).Described))

@@ -60,7 +60,7 @@ public sealed partial class StreamsGrain(
         }
 
         var needsTags = stream.Tags is not null && host.Services.Peers.Current.Silos.Count > 1;
-        return (needsTags ? await CheckTagsAsync(stream) : null)
+        return (needsTags ? await CheckTagsAsync(stream) : null) ?? await CheckExcludedAsync(stream)
             ?? new StreamChange(await HasZonesAsync(needsTags ? stream : stream with { Tags = null }) ? StreamOutcome.Done : StreamOutcome.NoZones);
     }
 
@@ -244,6 +244,13 @@ public sealed partial class StreamsGrain(
         return unmet is null ? null : new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet };
     }
 
+    /// <summary>The same for servers with the tag <c>!jetstream</c>. The server's own streams make do with fewer replicas.</summary>
+    private async Task<StreamChange?> CheckExcludedAsync(StreamSettings stream) =>
+        host.Level >= FormatLevels.ExcludedServers && host.Services.Peers.Current.Silos.Count > 1 && !ServerStreams.IsOwn(stream.Name)
+        && await host.Metadata.QueryAsync(machine => machine.AreTooManyExcluded(stream))
+            ? new StreamChange(StreamOutcome.NoServers, Reason: "exclude tag set")
+            : null;
+
     /// <summary>Whether each replica of a new stream would get a zone to itself, or zones do not count.</summary>
     private async Task<bool> HasZonesAsync(StreamSettings stream)
     {
@@ -254,7 +261,7 @@ public sealed partial class StreamsGrain(
 
         await PrepareZonesAsync(stream);
         return host.Level < FormatLevels.Zones || await host.Metadata.QueryAsync(machine => machine.ZonesBy(host.ZoneTag).For(stream.Tags)
-            .Suffice(machine.Silos.Active.Where(silo => machine.Silos.Suits(silo, stream.Tags)), stream.Replicas));
+            .Suffice(machine.Silos.Active.Where(silo => machine.Silos.Suits(silo, stream.Tags) && !machine.IsExcluded(silo)), stream.Replicas));
     }
 
     /// <summary>Earlier versions placed streams without regard to zones, so during an upgrade that goes on.</summary>
@@ -318,7 +325,7 @@ public sealed partial class StreamsGrain(
 
             // A single server keeps a placement in the configuration and ignores it, as nats-server does.
             stream = host.Services.Peers.Current.Silos.Count > 1 ? stream : stream with { Tags = null };
-            if (stream.Tags is not null && await CheckTagsAsync(stream) is { } refusal)
+            if (((stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await CheckExcludedAsync(stream)) is { } refusal)
             {
                 return refusal;
             }

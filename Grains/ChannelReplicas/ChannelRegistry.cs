@@ -28,6 +28,7 @@ internal sealed class ChannelRegistry(
     private readonly ConcurrentDictionary<GroupId, ChannelPlacement> _placementsByGroup = new();
     private readonly ConcurrentDictionary<GroupId, Replica> _letGo = new();
     private readonly ConcurrentDictionary<ChannelName, ChannelPlacement> _withoutStream = new();
+    private readonly ConcurrentDictionary<SiloNumber, string> _goneNames = new();
     private readonly StreamCopiers _copiers = new();
     private readonly Lock _gate = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -107,6 +108,9 @@ internal sealed class ChannelRegistry(
     /// <inheritdoc cref="MetadataReports.BeginEmptyAsync"/>
     public Task BeginEmptyAsync(string channel, ChannelPlacement placement) => reports.BeginEmptyAsync(channel, placement);
 
+    /// <summary>The name of a silo, also of one that is gone.</summary>
+    public string NameOf(SiloNumber silo) => services.Peers.Current.NameOf(silo) ?? _goneNames.GetValueOrDefault(silo) ?? $"server {silo}";
+
     /// <summary>Where a channel is; null as long as this silo has not heard of it.</summary>
     public ChannelPlacement? PlacementOf(ChannelName name) => _placements.GetValueOrDefault(name);
 
@@ -180,6 +184,11 @@ internal sealed class ChannelRegistry(
     /// <summary>On the metadata's worker: brings the replicas of this silo into line with the directory.</summary>
     public void Follow(MetadataStateMachine metadata)
     {
+        foreach (var (silo, entry) in metadata.Silos.All.Where(static silo => silo.Value.IsGone))
+        {
+            _goneNames.TryAdd(silo, entry.Identity.Name);
+        }
+
         // Only what has changed, or the ten-thousandth channel would cost ten thousand times the first.
         var changes = metadata.TakeChanges()
             ?? [.. metadata.Channels.Keys.Union(_placements.Select(static known => known.Key.Value), StringComparer.Ordinal).Order(StringComparer.Ordinal)];
@@ -222,7 +231,8 @@ internal sealed class ChannelRegistry(
 
             if (isNews && known?.On(own) != placement.On(own))
             {
-                workerOf(placement.Group).Post(new WorkerAction(worker => Renew(worker, channel, placement, placement.On(own)), mayBlock: true));
+                var isRenewed = placement.On(own) is { } id && metadata.IsRenewed(placement.Group, id);
+                workerOf(placement.Group).Post(new WorkerAction(worker => Renew(worker, channel, placement, placement.On(own), isRenewed), mayBlock: true));
             }
 
             if (isNews)
@@ -245,7 +255,7 @@ internal sealed class ChannelRegistry(
     }
 
     /// <summary>On the group's worker: releases this silo's current replica, if any, and opens the wanted one, if any.</summary>
-    private void Renew(ReplicaWorker worker, ChannelName name, ChannelPlacement placement, ReplicaId? wanted)
+    private void Renew(ReplicaWorker worker, ChannelName name, ChannelPlacement placement, ReplicaId? wanted, bool isRenewed)
     {
         if (wanted is not { } id)
         {
@@ -254,6 +264,7 @@ internal sealed class ChannelRegistry(
         }
 
         var recovered = unclaimed.Claim(placement.Group);
+        var hasDiverged = isRenewed || Find(placement.Group) is { Replica.IsRetired: true };
         var existing = Take(worker, name, placement.Group);
         var held = existing?.Id ?? IdOf(recovered);
 
@@ -266,8 +277,9 @@ internal sealed class ChannelRegistry(
 
         if (held is { } former && former != id)
         {
-            // Data written under another replica id must not be reused, but must not be lost either. Only a file store has replicas on other silos.
-            services.Store.Files!.Quarantine(placement.Group);
+            // Data written under another replica id must not be reused. They are kept unless the group has let go of that replica, and so has them all.
+            // Only a file store has replicas on other silos.
+            services.Store.Files!.Quarantine(placement.Group, keepsFiles: hasDiverged || former.Silo != id.Silo);
             services.Observer.OnRenewed(placement.Group, id);
             recovered = null;
             if (existing is not null)
@@ -375,8 +387,11 @@ internal sealed class ChannelRegistry(
         }
 
         var group = placement.Group;
-        channel.Replica.WantedMembers = () =>
-            PlacementOf(group) is { } wanted ? new WantedMembers(wanted.Replicas, []) { Leaving = wanted.Leaving, Former = wanted.Former } : null;
+        var wasReplacedBy = WasReplacedBy;
+        channel.Replica.WantedMembers = () => PlacementOf(group) is { } wanted
+            ? new WantedMembers(wanted.Replicas, []) { Leaving = wanted.Leaving, Former = wanted.Former, WasReplacedBy = wasReplacedBy }
+            : null;
+        channel.Replica.StaysDamaged = awaited => reports.StaysDamaged(name.Value, [.. awaited.Select(NameOf)]);
         channel.Replica.AllCopiesLost = OnAllCopiesLost;
         channel.Replica.MajorityLost = (_, mayLackEntries) => reports.GoOn(name.Value, mayLackEntries);
         channel.Replica.RenewalWanted = reports.Renew;
@@ -392,6 +407,10 @@ internal sealed class ChannelRegistry(
         worker.Add(channel.Replica);
         SignalChange();
     }
+
+    /// <inheritdoc cref="WantedMembers.WasReplacedBy"/>
+    private bool WasReplacedBy(SiloNumber silo, SiloNumber successor) =>
+        silo.CompareTo(successor) < 0 && _goneNames.TryGetValue(silo, out var name) && _goneNames.GetValueOrDefault(successor) == name;
 
     /// <summary>Waits until this silo has started: only then do the metadata know its tags, by which the new channel is placed.</summary>
     private void OnAllCopiesLost(Replica replica)

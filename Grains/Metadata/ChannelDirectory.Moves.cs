@@ -9,10 +9,10 @@ namespace Bayou.Grains.Metadata;
 internal sealed partial class ChannelDirectory
 {
     /// <summary>
-    /// Moves every replica off a silo, each to the silo with the fewest replicas in the emptiest zone. If no other silo may get it, the channel has one replica
-    /// fewer from then on. A last replica moves even to a silo without the stream's tags.
+    /// Moves every replica off a silo, each into the emptiest zone, and there to the silo of the lowest rank with the fewest replicas. If no other silo may get
+    /// it, the channel has one replica fewer from then on. A last replica moves even to a silo without the stream's tags.
     /// </summary>
-    public void Vacate(SiloNumber silo, IEnumerable<SiloNumber> others)
+    public void Vacate(SiloNumber silo, IEnumerable<SiloNumber> others, Func<SiloNumber, int> rankOf)
     {
         var load = Load(others);
         Change(placement =>
@@ -23,7 +23,7 @@ internal sealed partial class ChannelDirectory
             }
 
             var targets = placement.Replicas.Count == 1 ? Suitable(load.Keys, placement.Stream?.Tags) : load.Keys.Where(other => MayGet(other, placement));
-            var target = targets.OrderBy(other => CountNeighbours(other, placement, silo)).ThenBy(other => load[other]).FirstOrDefault();
+            var target = targets.OrderBy(other => CountNeighbours(other, placement, silo)).ThenBy(rankOf).ThenBy(other => load[other]).FirstOrDefault();
             if (target == SiloNumber.None)
             {
                 return placement.Leave(silo);
@@ -74,7 +74,7 @@ internal sealed partial class ChannelDirectory
                 while (placement.Leaving.Count == 0 || (!evensLoad && placement != Find(placement.Group)))
                 {
                     var tags = placement.Stream?.Tags;
-                    if (balance.TakeMove(placement.Replicas, Zones.For(tags), silo => suits(silo, tags), evensLoad) is not { } move)
+                    if (balance.TakeMove(placement.Replicas, Zones.For(tags), silo => suits(silo, tags) && !isExcluded(silo), evensLoad) is not { } move)
                     {
                         break;
                     }

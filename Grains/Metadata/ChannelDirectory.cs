@@ -12,12 +12,14 @@ namespace Bayou.Grains.Metadata;
 /// group is given to one channel only and never again; no silo has two replicas of a group.
 /// </summary>
 /// <param name="suits">Whether a silo has the tags that a stream asks for.</param>
-internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bool> suits)
+/// <param name="isExcluded">Whether a silo gets no further replicas.</param>
+internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bool> suits, Func<SiloNumber, bool> isExcluded)
 {
     private readonly SortedDictionary<string, ChannelPlacement> _channels = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _namesByFoldedName = new(new FoldedNames());
     private readonly Dictionary<GroupId, string> _namesByGroup = [];
     private readonly SiloLoads _loads = new();
+    private readonly HashSet<(GroupId Group, ReplicaId Replica)> _renewed = [];
 
     /// <summary>The subjects of channels that are streams.</summary>
     private readonly StreamSubjects _subjects = new();
@@ -115,7 +117,7 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         }
 
         var (before, zones) = (placement, Zones.For(stream.Tags));
-        placement = command.Replicas > 0 ? Resize(placement, command, Suitable(silos, stream.Tags), zones) : placement;
+        placement = command.Replicas > 0 ? Resize(placement, command, Suitable(silos, stream.Tags, placement), zones) : placement;
 
         // Replicas that shared a zone before are no reason to refuse.
         if (placement.Replicas.Except(before.Replicas).Any(added => zones.CountNeighbours(new ReplicaId(added).Silo, placement.Replicas) > 0))
@@ -188,12 +190,16 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         }
 
         var next = replica.Next();
+        _renewed.Add((group, next));
         Put(_namesByGroup[group], placement with
         {
             Replicas = [.. placement.Replicas.Select(id => id == replica.Value ? next.Value : id)],
         });
         return next;
     }
+
+    /// <summary>Whether <see cref="Renew"/> has given out this id since the start of the process.</summary>
+    public bool IsRenewed(GroupId group, ReplicaId replica) => _renewed.Contains((group, replica));
 
     public void Save(MetadataState state)
     {
@@ -308,13 +314,17 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         return chosen.Where(silo => !placement.IsKeptOn(silo)).Aggregate(left, static (rest, silo) => rest.Add(silo));
     }
 
-    private bool MayGet(SiloNumber silo, ChannelPlacement placement) => !placement.IsKeptOn(silo) && suits(silo, placement.Stream?.Tags);
+    private bool MayGet(SiloNumber silo, ChannelPlacement placement) => !placement.IsKeptOn(silo) && suits(silo, placement.Stream?.Tags) && !isExcluded(silo);
 
-    /// <summary>The silos with a stream's tags; all silos if none has them, as in a restored store, since a stream needs a replica.</summary>
-    private List<SiloNumber> Suitable(IEnumerable<SiloNumber> silos, IEnumerable<string>? tags)
+    /// <summary>
+    /// The silos with a stream's tags, without the excluded ones that have no replica of it yet. Either rule gives way if it leaves no silo, as in a restored
+    /// store, since a stream needs a replica.
+    /// </summary>
+    private List<SiloNumber> Suitable(IEnumerable<SiloNumber> silos, IEnumerable<string>? tags, ChannelPlacement? placement = null)
     {
-        var all = silos.ToList();
-        return all.FindAll(silo => suits(silo, tags)) is { Count: > 0 } suitable ? suitable : all;
+        return Prefer(Prefer([.. silos], silo => suits(silo, tags)), silo => !isExcluded(silo) || placement?.IsKeptOn(silo) == true);
+
+        static List<SiloNumber> Prefer(List<SiloNumber> all, Predicate<SiloNumber> isBetter) => all.FindAll(isBetter) is { Count: > 0 } some ? some : all;
     }
 
     private void Put(string name, ChannelPlacement placement)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 using Bayou.Replication;
@@ -26,7 +27,7 @@ public sealed partial class MetadataReplica
             Name = name,
             Replicas = lost.Wanted,
             Stream = lost.Stream is { } stream ? StreamCodec.ToRecord(stream with { Created = now }) : null,
-            Absent = { Avoided() },
+            Absent = { Avoided(lost.Wanted, lost.Stream?.Tags) },
         };
         var key = MetadataStateMachine.RecreationPrefix + lost.Group.Value.ToString(CultureInfo.InvariantCulture);
         await PutRowAsync(key, expectedVersion: 0, creation.ToByteArray());
@@ -51,7 +52,24 @@ public sealed partial class MetadataReplica
             results = await Task.WhenAll(DeleteChannelAsync(lost), ProposeAsync(create));
         }
         while (results[1].Group == lost);
+        if (results[1].StreamOutcome == StreamOutcome.NoZones)
+        {
+            await ProposeAsync(await QueryAsync(machine => SpreadWithoutZones(machine, create.CreateChannel)), namesZones: false);
+        }
+
         await RemoveRowAsync(key, row.Version);
+    }
+
+    /// <summary>A creation that names zones is refused if they are too few. This one names none, and avoids all but the silos furthest apart.</summary>
+    private MetadataCommand SpreadWithoutZones(MetadataStateMachine machine, CreateChannel creation)
+    {
+        var preferred = machine.Silos.Active.Where(silo => machine.Silos.Suits(silo, creation.Stream.Tags) && !machine.IsExcluded(silo))
+            .OrderBy(silo => creation.Absent.Contains(silo.Value));
+        var spread = creation.Clone();
+        spread.Absent.Clear();
+        spread.Absent.Add(machine.Silos.Active.Except(machine.ZonesBy(_services.Options.ZoneTag).Spread(preferred, creation.Replicas))
+            .Select(static silo => silo.Value));
+        return new MetadataCommand { CreateChannel = spread };
     }
 
     /// <summary>On the leader's worker.</summary>

@@ -16,6 +16,8 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     /// <summary>Ticks between two checks for leaving silos that hold nothing any more.</summary>
     private const int ForgetTicks = 10;
 
+    private const int MovesAtOnce = 256;
+
     private readonly CommandRouter _router;
     private readonly Action<MetadataStateMachine> _onPlacement;
     private readonly ReplicaServices _services;
@@ -182,6 +184,15 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
 
         Task<MetadataResult> MoveAsync(IEnumerable<ulong> barred) =>
             ProposeAsync(new MetadataCommand { MoveReplica = new() { Group = group.Value, Silo = silo.Value, Absent = { barred }, Tags = { tags } } });
+    }
+
+    /// <summary>Proposes the moves of <see cref="MetadataStateMachine.PlanMoves"/>. One that is refused leaves its replica to the removal.</summary>
+    internal async Task MoveAsync(IEnumerable<MoveReplica> moves)
+    {
+        foreach (var some in moves.Chunk(MovesAtOnce))
+        {
+            await Task.WhenAll(some.Select(move => ProposeAsync(new MetadataCommand { MoveReplica = move }, namesZones: false)));
+        }
     }
 
     /// <summary>Takes back the moves of a group to these silos. Needs <see cref="FormatLevels.Zones"/>.</summary>
@@ -436,13 +447,13 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         }
     }
 
-    private async Task<MetadataResult> ProposeAsync(MetadataCommand command)
+    private async Task<MetadataResult> ProposeAsync(MetadataCommand command, bool namesZones = true)
     {
         if (DeferredStore.NeedsDisk(command) && !await _services.TryMaterializeAsync())
         {
             throw new ReplicaUnavailableException("The server cannot make its data directory.") { Reason = ReplicaUnavailability.DiskNearlyFull };
         }
 
-        return MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, WithZones(command).ToByteArray(), EncodeResult));
+        return MetadataResult.Decode(await _router.ProposeAsync(GroupId.Metadata, (namesZones ? WithZones(command) : command).ToByteArray(), EncodeResult));
     }
 }

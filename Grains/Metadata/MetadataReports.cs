@@ -52,6 +52,19 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
         }
     }
 
+    /// <summary>Logs what the operator can do for a damaged replica that waits for these servers, or has no other to wait for.</summary>
+    public void StaysDamaged(string channel, IReadOnlyList<string> awaited)
+    {
+        if (awaited.Count == 0)
+        {
+            LogOnlyCopyDamaged(new ChannelName(channel).Described);
+        }
+        else
+        {
+            LogDamageWaits(new ChannelName(channel).Described, string.Join(", ", awaited));
+        }
+    }
+
     /// <summary>Reports that a replica differs from its leader, so that it starts over under another id.</summary>
     public void Renew(Replica replica)
     {
@@ -85,6 +98,14 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
 
     [LoggerMessage(2262, LogLevel.Warning, "Half of the copies of {Name} are gone: it goes on with the others, which have all its messages")]
     private partial void LogHalfLeft(string name);
+
+    [LoggerMessage(2271, LogLevel.Warning,
+        "The copy of {Name} on this server is damaged, has no leader, and waits for {Servers}. Start what is down. To go on without the newest messages "
+            + "instead, run \"bayou cluster remove\" for such a server while it is down, also if it was replaced or is being removed")]
+    private partial void LogDamageWaits(string name, string servers);
+
+    [LoggerMessage(2272, LogLevel.Warning, "The only copy of {Name} is damaged, and no server can mend it. Delete it, and restore it from a backup")]
+    private partial void LogOnlyCopyDamaged(string name);
 
     [LoggerMessage(2202, LogLevel.Error,
         "Replica {Replica} of group {Group} differs from its leader; its files are moved to quarantine, and it is copied again")]

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
@@ -31,7 +32,7 @@ public sealed class MetadataStateMachine
     private List<ulong> _voters = [];
     private ulong _nextVersion = 1;
 
-    public MetadataStateMachine() => _channels = new ChannelDirectory(_silos.Suits);
+    public MetadataStateMachine() => _channels = new ChannelDirectory(_silos.Suits, IsExcluded);
 
     public IReadOnlyDictionary<string, ChannelPlacement> Channels => _channels.Channels;
 
@@ -192,13 +193,56 @@ public sealed class MetadataStateMachine
         _rows.Remove(MembershipKey);
     }
 
-    /// <summary>Applies a command to a copy and returns the copy; this state stays unchanged.</summary>
-    internal MetadataStateMachine Preview(MetadataCommand command, out MetadataResult result)
+    /// <summary>Applies the moves and then a command to a copy, and returns the copy; this state stays unchanged.</summary>
+    internal MetadataStateMachine Preview(MetadataCommand command, out MetadataResult result, IEnumerable<MoveReplica>? moves = null)
     {
         var copy = Copy();
+        foreach (var move in moves ?? [])
+        {
+            copy.Apply(new MetadataCommand { MoveReplica = move });
+        }
+
         result = copy.Apply(command);
         return copy;
     }
+
+    /// <summary>
+    /// The moves that take a silo's replicas to the silos of the lowest rank, as far as the zones allow; none if all have rank 0. The command of a removal
+    /// cannot name silos to avoid, and no format level can be raised while one is down. So these go before it, each with one possible target and no zones.
+    /// </summary>
+    internal List<MoveReplica> PlanMoves(SiloNumber silo, string zoneTag, Func<SiloNumber, int> rankOf)
+    {
+        var others = _silos.Active.Where(other => other != silo).ToList();
+        if (Level < FormatLevels.Placement || others.TrueForAll(other => rankOf(other) == 0))
+        {
+            return [];
+        }
+
+        var copy = Copy();
+        copy._channels.Zones = ZonesBy(zoneTag);
+        copy._channels.Vacate(silo, others, rankOf);
+        return
+        [
+            .. from placement in Channels.Values
+               from added in copy.Find(placement.Group)!.Replicas.Except(placement.Replicas)
+               let barred = others.Where(other => other != new ReplicaId(added).Silo).Select(static other => other.Value)
+               select new MoveReplica { Group = placement.Group.Value, Silo = silo.Value, Absent = { barred } },
+        ];
+    }
+
+    /// <summary>Whether a silo gets no further replicas, because of its tags.</summary>
+    internal bool IsExcluded(SiloNumber silo) => Level >= FormatLevels.ExcludedServers && SiloRegistry.Excludes(_silos.All[silo].Tags);
+
+    /// <summary>Whether a stream asks for more replicas than it has, and excluded silos leave too few for them.</summary>
+    internal bool AreTooManyExcluded(StreamSettings stream)
+    {
+        var placement = Channels.GetValueOrDefault(StreamChannels.ChannelOf(stream));
+        var byIsBarred = _silos.Active.Where(silo => _silos.Suits(silo, stream.Tags)).ToLookup(silo => IsExcluded(silo) && placement?.IsKeptOn(silo) != true);
+        return stream.Replicas > (placement?.Wanted ?? 0) && byIsBarred.Contains(true) && byIsBarred[false].Count() < stream.Replicas;
+    }
+
+    /// <inheritdoc cref="ChannelDirectory.IsRenewed"/>
+    internal bool IsRenewed(GroupId group, ReplicaId replica) => _channels.IsRenewed(group, replica);
 
     /// <summary>The silos and the channels as they are now, for a reader on another thread; without the rows of grain state.</summary>
     internal MetadataStateMachine Copy()
@@ -328,7 +372,7 @@ public sealed class MetadataStateMachine
         }
 
         _silos.Change(silo, known => known with { IsLeaving = true });
-        _channels.Vacate(silo, _silos.Active);
+        _channels.Vacate(silo, _silos.Active, rankOf: static _ => 0);
         _voters.RemoveAll(voter => new ReplicaId(voter).Silo == silo);
         ElectVoters();
         return MetadataResult.Of(silo);

@@ -43,6 +43,9 @@ internal sealed class SiloRegistry
     public bool Suits(SiloNumber silo, IEnumerable<string>? tags) => tags is null || tags.All(tag => _silos[silo].Tags is { } own
         && own.Contains(tag.TrimStart('!'), StringComparer.OrdinalIgnoreCase) != tag.StartsWith('!'));
 
+    /// <summary>Whether a silo with these tags wants no replicas.</summary>
+    public static bool Excludes(IReadOnlyList<string>? tags) => tags?.Contains("!jetstream", StringComparer.OrdinalIgnoreCase) == true;
+
     /// <summary>The tags that rule out a silo, if too few silos are left for the replicas; else null.</summary>
     public string[]? FindUnmetTags(IReadOnlyList<string> tags, int replicas) =>
         Active.Count(silo => Suits(silo, tags)) >= replicas ? null : [.. tags.Where(tag => Active.Any(silo => !Suits(silo, [tag])))];

@@ -122,6 +122,8 @@ public sealed partial class ReplicaHost : IFormationOwner
         };
         metadata.Replica.RenewalWanted = _ => _fail(new InvalidDataException(
             "The cluster's metadata on this server differs from its leader's. Set the data directory aside, and the server joins as a new one."));
+        metadata.Replica.StaysDamaged = awaited => LogMetadataDamaged(
+            awaited.Count == 0 ? "no other server" : string.Join(", ", awaited.Select(_channels.NameOf)));
         _formed.SetResult(metadata);
         _formation.OnFormed(metadata);
         OnPlacement(machine);
@@ -139,6 +141,11 @@ public sealed partial class ReplicaHost : IFormationOwner
 
     [LoggerMessage(2204, LogLevel.Information, "Waiting {Outlook}")]
     private partial void LogWaiting(string outlook);
+
+    [LoggerMessage(2273, LogLevel.Warning,
+        "The cluster's metadata on this server are damaged, have no leader, and wait for {Servers}. Start what is down. If that is lost for good, run "
+            + "\"bayou recover\" on a server without damage and start the others with empty directories, or else restore a backup")]
+    private partial void LogMetadataDamaged(string servers);
 
     [LoggerMessage(2232, LogLevel.Information, "Server {Former} is called {Name} now")]
     private partial void LogRenamed(string former, string name);

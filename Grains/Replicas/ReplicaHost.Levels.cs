@@ -14,7 +14,14 @@ namespace Bayou.Grains.Replicas;
 /// <summary>This silo's part in raising the format level.</summary>
 public sealed partial class ReplicaHost
 {
+    private const int TicksBetweenTagChecks = 5;
+
     private int _isRequiring;
+    private int _tagTicks;
+    private Task _tellingExclusion = Task.CompletedTask;
+
+    /// <summary>Whether the metadata give this silo no further replicas.</summary>
+    private volatile bool _isExcluded;
 
     /// <summary>Formats up to this level may be written. Any thread.</summary>
     public int Level => _services.Level.InForce;
@@ -131,6 +138,32 @@ public sealed partial class ReplicaHost
         if (await Metadata.QueryAsync(machine => machine.Silos.All.GetValueOrDefault(own).Tags?.SequenceEqual(tags) != true))
         {
             await Metadata.ChangeSiloAsync(new MetadataCommand { TagSilo = new TagSilo { Silo = own.Value, Tags = { tags } } });
+        }
+    }
+
+    /// <summary>Other tags are told when a stream asks for some. None asks for <c>!jetstream</c>, so the silo tells of that one by itself.</summary>
+    private void FollowExclusion()
+    {
+        if (_tagTicks++ % TicksBetweenTagChecks == 0 && _services.SettingsKnown.Task.IsCompleted && _tellingExclusion.IsCompleted && IsExclusionNews)
+        {
+            _tellingExclusion = TellExclusionAsync();
+        }
+    }
+
+    private bool IsExclusionNews => SiloRegistry.Excludes(Tags) != _isExcluded && _services.Peers.Current.Silos.Count > 1;
+
+    private async Task TellExclusionAsync()
+    {
+        try
+        {
+            if (await RequireLevelAsync(FormatLevels.ExcludedServers) is null)
+            {
+                await TellTagsAsync();
+            }
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The metadata have no leader, and a later tick tries again.
         }
     }
 

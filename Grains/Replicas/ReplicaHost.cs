@@ -282,6 +282,11 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                     await TellTagsAsync();
                 }
 
+                if (IsExclusionNews)
+                {
+                    await TellExclusionAsync();
+                }
+
                 break;
             }
             catch (ReplicaUnavailableException)
@@ -486,6 +491,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             return;
         }
 
+        _isExcluded = machine.IsExcluded(own);
         _balance.IsExempt = machine.Silos.All[own] is { IsDrained: true } or { IsLeaving: true };
 
         // The change that takes this silo's vote away may need that vote.
@@ -503,6 +509,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _monitor.Tick();
+        FollowExclusion();
         _store.Files?.SyncUnsynced();
         EndLostRequests();
         if (_services.Checkpoints.TryTake(_services.Now))

@@ -105,7 +105,15 @@ internal static class ServerHost
         services.AddReplicas(
             options.Streaming,
             replication,
-            provider => ClusterServices.SettingsOf(options, provider) with { ReadTags = () => provider.GetRequiredService<CurrentSettings>().Options.Tags },
+            provider =>
+            {
+                // Kept, since the tags are still read while the container is disposed of.
+                CurrentSettings? settings = null;
+                return ClusterServices.SettingsOf(options, provider) with
+                {
+                    ReadTags = () => (settings ??= provider.GetRequiredService<CurrentSettings>()).Options.Tags,
+                };
+            },
             store,
             fail);
         services.AddSingleton(static provider => LimitOf(provider.GetRequiredService<CurrentSettings>()));

@@ -13,6 +13,9 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
 {
     private const int TicksBetweenQuestions = 5;
 
+    /// <summary>Servers that start together get this long before the operator is told that one of them is missed.</summary>
+    private const int RoundsBeforeReport = 20;
+
     /// <summary>The newest answer of each voter.</summary>
     private readonly SortedDictionary<ulong, LogStatus> _answers = [];
 
@@ -23,6 +26,12 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
     private ulong _rounds;
 
     private int _ticks;
+
+    /// <summary>The members that the operator was last told of.</summary>
+    private List<ulong>? _reported;
+
+    /// <summary>Whether the operator was told that the group goes on although it may lack entries.</summary>
+    public bool HasReportedLoss { get; private set; }
 
     /// <summary>Builds this replica's answer to another replica's log status request.</summary>
     public static LogStatus Answer(LogStatusRequest request, RaftNode node, bool isVoteless) => new()
@@ -49,9 +58,15 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
         }
 
         _rounds++;
-        foreach (var voter in OtherVoters(node))
+        var (others, isGivenUp) = OtherVoters(node);
+        others.ForEach(voter => Ask(node, new ReplicaId(voter)));
+        if (others.Count == 0 && isGivenUp)
         {
-            Ask(node, new ReplicaId(voter));
+            TryLift(node);
+        }
+        else if (_rounds % RoundsBeforeReport == 0 && node.Leader == 0)
+        {
+            Report(node, others);
         }
     }
 
@@ -66,29 +81,63 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
 
     public void OnAnswer(RaftNode node, LogStatus answer)
     {
-        if (node.VoteRestriction.IsNone || !IsNews(answer))
+        if (!node.VoteRestriction.IsNone && IsNews(answer))
+        {
+            _answers[answer.From] = answer;
+            TryLift(node);
+        }
+    }
+
+    /// <summary>
+    /// An entry that two replicas have lost may have been committed, and so may one that the only voter has lost. Those are given up only with a voter that an
+    /// operator has removed.
+    /// </summary>
+    private void TryLift(RaftNode node)
+    {
+        var (others, isGivenUp) = OtherVoters(node);
+        if ((others.Count == 0 && !isGivenUp) || !others.TrueForAll(_answers.ContainsKey))
         {
             return;
         }
 
-        _answers[answer.From] = answer;
-        var others = OtherVoters(node);
-        var haveAllAnswered = others.Count > 0 && others.TrueForAll(_answers.ContainsKey);
-        if (node.VoteRestriction.IsNoVote)
-        {
-            if (haveAllAnswered)
-            {
-                node.Lift(others.Max(voter => _answers[voter].Term), HighestOf(others));
-            }
-
-            return;
-        }
-
+        var answers = others.ConvertAll(voter => _answers[voter]);
         var floor = node.VoteRestriction;
-        if (haveAllAnswered && !others.Exists(voter => IsMetBy(floor, _answers[voter])))
+        var highest = answers.Select(answer => isGivenUp ? EndOf(answer) : ClaimOf(answer)).Aggregate(VoteRestriction.None, VoteRestriction.Max);
+        if (floor.IsNoVote)
         {
-            services.Observer.OnLost(replica.Group, others.Max(voter => _answers[voter].LastIndex), floor.Index);
-            node.Lift(term: 0, HighestOf(others));
+            node.Lift(answers.Select(static answer => answer.Term).DefaultIfEmpty().Max(), highest);
+        }
+        else if (!floor.IsMetBy(highest.Term, highest.Index))
+        {
+            services.Observer.OnLost(replica.Group, answers.Select(static answer => answer.LastIndex).DefaultIfEmpty().Max(), floor.Index);
+            node.Lift(term: 0, highest);
+        }
+        else
+        {
+            return;
+        }
+
+        if (isGivenUp && node.Leader == 0 && !HasReportedLoss)
+        {
+            HasReportedLoss = true;
+            replica.MajorityLost(replica, true);
+        }
+    }
+
+    /// <summary>Reports the members that stand in the way of an election: those that do not answer, else those that are ahead and cannot lead.</summary>
+    private void Report(RaftNode node, List<ulong> others)
+    {
+        var floor = node.VoteRestriction;
+        var awaited = others.FindAll(other => !_answers.ContainsKey(other) || !IsAlive(other));
+        if (awaited.Count == 0 && !others.Exists(other => _answers[other] is { IsVoteless: false } answer && floor.IsMetBy(answer.LastTerm, answer.LastIndex)))
+        {
+            awaited = others.FindAll(other => ClaimOf(_answers[other]) is var claim && floor.IsMetBy(claim.Term, claim.Index));
+        }
+
+        if ((awaited.Count > 0 || others.Count == 0) && _reported?.SequenceEqual(awaited) != true)
+        {
+            _reported = awaited;
+            replica.StaysDamaged(awaited.ConvertAll(static member => new ReplicaId(member).Silo));
         }
     }
 
@@ -98,35 +147,30 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
         return round >= 1 && round <= _rounds && !(_answers.TryGetValue(answer.From, out var known) && unchecked(known.Nonce - _nonce) > round);
     }
 
-    private static bool IsMetBy(VoteRestriction floor, LogStatus answer) =>
-        floor.IsMetBy(answer.LastTerm, answer.LastIndex) || floor.IsMetBy(answer.FloorTerm, answer.FloorIndex);
+    private static VoteRestriction EndOf(LogStatus answer) => new(answer.LastTerm, answer.LastIndex);
+
+    /// <summary>How far a replica's log goes, or went before it was damaged.</summary>
+    private static VoteRestriction ClaimOf(LogStatus answer) => VoteRestriction.Max(EndOf(answer), new VoteRestriction(answer.FloorTerm, answer.FloorIndex));
 
     /// <summary>
-    /// A voter that an operator has removed never answers, and what only it had is given up. All wanted members answer in its place, since this replica's idea
-    /// of the voters may be out of date.
+    /// A voter that the metadata has let go of never answers. All wanted members answer in its place, since this replica's idea of the voters may be out of
+    /// date. If its silo is gone, an operator has removed it, and what only the lost silos had is given up. One that is down may be about to go.
     /// </summary>
-    private List<ulong> OtherVoters(RaftNode node)
+    private (List<ulong> Others, bool IsGivenUp) OtherVoters(RaftNode node)
     {
         var voters = node.ConfState.Voters.Concat(node.ConfState.VotersOutgoing);
-        if (replica.WantedMembers() is { } wanted && voters.Intersect(wanted.Former).Any(IsGone))
+        var isGivenUp = false;
+        if (replica.WantedMembers() is { } wanted && voters.Where(wanted.IsFormer).ToList() is { Count: > 0 } former
+            && (former.Exists(IsGone) || former.TrueForAll(IsAlive)))
         {
-            voters = voters.Concat(wanted.Voters).Concat(wanted.Leaving).Where(member => !IsGone(member));
+            isGivenUp = former.Exists(IsGone);
+            voters = voters.Concat(wanted.Voters).Concat(wanted.Leaving).Where(member => !wanted.IsFormer(member) && !(isGivenUp && IsGone(member)));
         }
 
-        return [.. voters.Where(voter => voter != node.Id).Distinct().Order()];
+        return ([.. voters.Where(voter => voter != node.Id).Distinct().Order()], isGivenUp);
     }
+
+    private bool IsAlive(ulong member) => services.Liveness.IsAlive(new ReplicaId(member).Silo);
 
     private bool IsGone(ulong member) => services.Peers.Current.IsGone(new ReplicaId(member).Silo);
-
-    private VoteRestriction HighestOf(List<ulong> voters)
-    {
-        var highest = VoteRestriction.None;
-        foreach (var answer in voters.Select(voter => _answers[voter]))
-        {
-            highest = VoteRestriction.Max(highest, new VoteRestriction(answer.LastTerm, answer.LastIndex));
-            highest = VoteRestriction.Max(highest, new VoteRestriction(answer.FloorTerm, answer.FloorIndex));
-        }
-
-        return highest;
-    }
 }

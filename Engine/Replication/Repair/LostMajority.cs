@@ -10,7 +10,7 @@ namespace Bayou.Replication.Repair;
 /// Recovers a group that can never have a majority again, because voters were on silos that the cluster has removed or replaced. Every remaining
 /// member is asked first: this replica's idea of the voters may be out of date, and then another one has a longer log. Runs on the group's worker.
 /// </summary>
-internal sealed class LostMajority(Replica replica, ReplicaServices services)
+internal sealed class LostMajority(Replica replica, ReplicaServices services, LogRecovery recovery)
 {
     private const int TicksBetweenLooks = 5;
 
@@ -93,13 +93,17 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
     private void LookForSurvivors(RaftNode node, WantedMembers wanted, List<ulong> others, List<ulong> gone)
     {
         var spare = Math.Min(Spare(node.ConfState.Voters), Spare(node.ConfState.VotersOutgoing));
-        if (spare > 0 || (spare < 0 && !gone.Exists(wanted.Former.Contains)) || gone.TrueForAll(Dropped.Contains) || !IsNoneAhead(node, others))
+        if (spare > 0 || (spare < 0 && !gone.Exists(wanted.IsFormer)) || gone.TrueForAll(Dropped.Contains) || !IsNoneAhead(node, others))
         {
             return;
         }
 
         node.DoWithout(Dropped = gone);
-        replica.MajorityLost(replica, spare < 0);
+        if (!recovery.HasReportedLoss)
+        {
+            replica.MajorityLost(replica, spare < 0);
+        }
+
         if (node.Role != RaftRole.Leader)
         {
             node.Campaign();

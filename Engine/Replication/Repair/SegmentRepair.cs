@@ -14,8 +14,10 @@ namespace Bayou.Replication.Repair;
 internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
 {
     private const int TicksBetweenTries = 10;
+    private const int TicksBeforeReport = 100;
 
     private int _ticks;
+    private bool _isReported;
     private int _tries;
     private ulong _asked;
     private SegmentImport? _import;
@@ -121,6 +123,12 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
 
     private void AskForManifest(RaftNode node)
     {
+        if (!_isReported && _ticks > TicksBeforeReport && replica.IsAloneHere && services.Peers.Current.Silos.Count > 1)
+        {
+            _isReported = true;
+            replica.StaysDamaged([]);
+        }
+
         var others = node.ConfState.Voters.Concat(node.ConfState.Learners).Where(member => member != node.Id).ToList();
         if (others.Count > 0)
         {

@@ -346,7 +346,10 @@ internal sealed partial class StreamRequests(
         StreamOutcome.SubjectsTaken => ApiErrors.StreamSubjectOverlap,
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
-        StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + Explain(change.UnmetTags) },
+        StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with
+        {
+            Description = ApiErrors.ClusterNoPeers.Description + (change.Reason.Length > 0 ? $", {change.Reason}" : "") + Explain(change.UnmetTags),
+        },
         StreamOutcome.NoZones => ApiErrors.ClusterNoZones,
         StreamOutcome.NoMove => ApiErrors.StreamMoveNotInProgress,
         StreamOutcome.Changed => ApiErrors.StreamUpdate("the stream has changed meanwhile, or moves to another cluster"),

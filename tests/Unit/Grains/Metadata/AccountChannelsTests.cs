@@ -7,7 +7,7 @@ namespace Bayou.Unit.Grains.Metadata;
 
 public sealed class AccountChannelsTests
 {
-    private readonly ChannelDirectory _directory = new(static (_, _) => true);
+    private readonly ChannelDirectory _directory = new(static (_, _) => true, static _ => false);
 
     [Fact]
     public void Accounts_TakeNeitherNamesNorRoomFromEachOther()

@@ -17,7 +17,7 @@ public sealed class SiloLoadsTests
     public void Placement_IsThatOfACountOfAllChannels(int seed)
     {
         var random = new Random(seed);
-        var directory = new ChannelDirectory(static (_, _) => true);
+        var directory = new ChannelDirectory(static (_, _) => true, static _ => false);
         for (var i = 0; i < 500; i++)
         {
             var silo = Silos[random.Next(Silos.Length)];
@@ -25,7 +25,7 @@ public sealed class SiloLoadsTests
             switch (random.Next(8))
             {
                 case 0 when groups.Count > 0: directory.Delete(groups[random.Next(groups.Count)]); break;
-                case 1: directory.Vacate(silo, Silos.Where(other => other != silo)); break;
+                case 1: directory.Vacate(silo, Silos.Where(other => other != silo), rankOf: static _ => 0); break;
                 case 2: directory.Fill(silo, Silos); break;
                 case 3: directory = Reloaded(directory); break;
                 default: RequireFewestLoaded(directory, $"channel{i}", random.Next(1, 4)); break;

@@ -16,6 +16,7 @@ using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.TestKit;
 using Bayou.Unit.Grains.Consumers;
+using Bayou.Unit.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -26,6 +27,8 @@ namespace Bayou.Unit.Grains.Replicas;
 internal sealed class MemoryCluster : IAsyncDisposable
 {
     private static readonly ReplicationOptions Options = new() { Tick = TimeSpan.FromMilliseconds(20), ElectionTicks = 50, HibernateTicks = 10 };
+
+    private static readonly StorageOptions Sizes = new() { JournalFileBytes = 1 << 20, JournalFillBytes = 1 << 16 };
 
     private readonly ConcurrentDictionary<string, Server> _running = new(StringComparer.Ordinal);
     private readonly Dictionary<string, MemoryDisk> _disks;
@@ -47,6 +50,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
     /// <summary>The lane on which no frame arrives, if any.</summary>
     public PeerLane? LostLane { get; set; }
 
+    /// <summary>Whether servers start on damaged disks.</summary>
+    public bool HasDamage { get; set; }
+
     public IEnumerable<Server> Servers => _running.Values;
 
     /// <summary>Gives the disk as a server sees it.</summary>
@@ -54,9 +60,15 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     private QuotaTrackers? Quotas { get; init; }
 
-    public static async Task<MemoryCluster> StartAsync(int size, Func<MemoryDisk, IDisk>? wrap = null, QuotaTrackers? quotas = null)
+    /// <summary>Gives the tags of a server by its name.</summary>
+    private Func<string, string[]>? TagsOf { get; init; }
+
+    private string ZoneTag { get; init; } = "";
+
+    public static async Task<MemoryCluster> StartAsync(
+        int size, Func<MemoryDisk, IDisk>? wrap = null, QuotaTrackers? quotas = null, Func<string, string[]>? tagsOf = null, string zoneTag = "")
     {
-        var cluster = new MemoryCluster(size) { Wrap = wrap, Quotas = quotas };
+        var cluster = new MemoryCluster(size) { Wrap = wrap, Quotas = quotas, TagsOf = tagsOf, ZoneTag = zoneTag };
         await cluster.RestoreAsync();
         await InsistAsync(async () => await cluster.Servers.First().Host.RequireLevelAsync(FormatLevels.Streams) is null);
         return cluster;
@@ -119,6 +131,15 @@ internal sealed class MemoryCluster : IAsyncDisposable
             _disks[server.Name] = isKilled ? CopyOf(_disks[server.Name], "", new MemoryDisk()) : _disks[server.Name];
             await server.DisposeAsync();
         }
+    }
+
+    public MemoryDisk DiskOf(string server) => _disks[server];
+
+    /// <summary>Has a server that does not run find at its next start that its journal has lost something of a group.</summary>
+    public void Damage(string server, GroupId group, GroupFault fault)
+    {
+        using var store = SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
+        store.Commit(new JournalWrite { Group = group, Fault = fault });
     }
 
     /// <summary>Creates a stream with a replica on each server.</summary>
@@ -187,10 +208,16 @@ internal sealed class MemoryCluster : IAsyncDisposable
             (_cluster, Name) = (cluster, name);
             _incoming = new SerialExecutor(PoolScheduler.Instance, cluster.Failures.Enqueue);
             _store = SiloStore.Open(
-                cluster.Wrap?.Invoke(disk) ?? disk, new StorageOptions { JournalFileBytes = 1 << 20, JournalFillBytes = 1 << 16 }, cluster.Failures.Enqueue);
-            var settings = new ClusterSettings { Name = name, Peers = [.. cluster._disks.Keys.Where(peer => peer != name)] };
+                cluster.Wrap?.Invoke(disk) ?? disk, Sizes, cluster.Failures.Enqueue, policy: cluster.HasDamage ? DamagePolicy.Report : DamagePolicy.Refuse);
+            var settings = new ClusterSettings
+            {
+                Name = name,
+                Peers = [.. cluster._disks.Keys.Where(peer => peer != name)],
+                ReadTags = () => cluster.TagsOf?.Invoke(name) ?? [],
+            };
+            var options = Options with { ZoneTag = cluster.ZoneTag };
             Host = new ReplicaHost(
-                _store, new StreamingOptions(), Options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), this, cluster.Failures.Enqueue)
+                _store, new StreamingOptions(), options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), this, cluster.Failures.Enqueue)
             {
                 ByteLimit = _ => cluster.Limits.TryGetValue(name, out var limit) ? limit : null,
                 Quotas = cluster.Quotas,

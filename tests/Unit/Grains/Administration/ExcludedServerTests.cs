@@ -1,0 +1,46 @@
+using Bayou.Grains.Administration;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Unit.Grains.Replicas;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Administration;
+
+/// <summary>A server with the tag <c>!jetstream</c>.</summary>
+public sealed class ExcludedServerTests
+{
+    [Fact]
+    public async Task Server_KeepsItsReplicasAndGetsNoOthers_AsLongAsItHasTheTag()
+    {
+        string[] tags = [];
+        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: name => name == "s2" ? Volatile.Read(ref tags) : []);
+        await cluster.CreateAsync("OLD");
+        var (server, excluded) = (cluster.Named("s0"), cluster.Named("s2").Host.Life.Silo);
+        var streams = new StreamsGrain(
+            server.Host, null!, new StreamingOptions(), TimeProvider.System, null!, null!, cluster.CallsAt("s0"), NullLogger<StreamsGrain>.Instance);
+        await TagAsync("!JetStream");
+
+        foreach (var number in Enumerable.Range(0, 4))
+        {
+            Assert.DoesNotContain("s2", await cluster.PlaceAsync($"S{number}", replicas: 1 + (number % 2)));
+        }
+
+        Assert.Equal(new StreamChange(StreamOutcome.NoServers, Reason: "exclude tag set"), await streams.CheckAsync(ClusterOperator.Settings("NEW", 3)));
+        Assert.Equal(StreamOutcome.NoServers, (await streams.UpdateAsync(ClusterOperator.Settings("S1", 3))).Outcome);
+        await MemoryCluster.InsistAsync(async () => (await streams.UpdateAsync(ClusterOperator.Settings("OLD", 3))).Outcome == StreamOutcome.Done);
+        Assert.True(server.PlacementOf("OLD")!.IsKeptOn(excluded));
+        Assert.Empty((await cluster.AdministrationAt("s0").AddAsync("s2", dryRun: true)).Moves);
+        Assert.Empty((await cluster.AdministrationAt("s0").BalanceAsync(dryRun: true)).Moves);
+        Assert.DoesNotContain((await cluster.RemoveAsync("s1", at: "s0", dryRun: true)).Moves, static move => move.To == "s2");
+
+        await TagAsync();
+        Assert.Equal(["s2"], await cluster.PlaceAsync("LATER", replicas: 1));
+
+        Task TagAsync(params string[] now)
+        {
+            Volatile.Write(ref tags, now);
+            return MemoryCluster.InsistAsync(() => server.Host.Metadata.QueryAsync(machine => machine.Silos.All[excluded].Tags?.SequenceEqual(now) == true));
+        }
+    }
+}

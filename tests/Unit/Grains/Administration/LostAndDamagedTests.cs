@@ -1,0 +1,136 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Metadata.Log;
+using Bayou.Records;
+using Bayou.Replication.Peers;
+using Bayou.Storage;
+using Bayou.Unit.Grains.Replicas;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Administration;
+
+/// <summary>A group with one replica on a server that is lost for good, and another one that is damaged.</summary>
+public sealed class LostAndDamagedTests
+{
+    private const string Doubt = "Most copies of stream S are away or damaged";
+
+    /// <summary>Entries that no other log reaches.</summary>
+    private static readonly GroupFault Entries = new() { KnownTerm = 1000, KnownIndex = 1000 };
+    private static readonly GroupFault HardState = new() { MayLackHardState = true };
+
+    /// <param name="size">The number of servers.</param>
+    /// <param name="survivors">A letter for each replica that is left: Whole, or without Entries or Hard state. A small one has missed a message.</param>
+    [Theory]
+    [InlineData(3, "E")]
+    [InlineData(3, "H")]
+    [InlineData(3, "Ew")]
+    [InlineData(3, "hW")]
+    [InlineData(3, "Ee")]
+    [InlineData(4, "eH")]
+    public async Task Stream_GoesOnWithTheLongestLog_OnceTheLostServerIsRemoved(int size, string survivors)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(size);
+        var (holders, last) = await LoseAsync(cluster, survivors);
+        await RestartAsync(cluster, holders[1..]);
+
+        // The server that is asked has never heard the lost one since its start.
+        Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[1], dryRun: true)).Warnings[0], StringComparison.Ordinal);
+        await cluster.RemoveAsync(holders[0], at: holders[1]);
+        Assert.True(await cluster.StoreAsync("S") > last);
+        await cluster.WarnsAsync("Most copies of stream S are lost");
+        Assert.DoesNotContain(cluster.Warnings, static warning => warning.Contains("have all its messages", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task OnlyReplicaThatIsLeft_GoesOn_IfNoServerCanTakeAnother()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: static name => name == "s2" ? [] : ["ssd"]);
+        await cluster.RaiseAsync(FormatLevels.Placement);
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            await Task.WhenAll(cluster.Servers.Select(static server => server.Host.TellTagsAsync()));
+            return (await cluster.Servers.First().Host.CreateStreamAsync(ClusterOperator.Settings("S", 2) with { Tags = ["ssd"] })).Error is null;
+        });
+        var (holders, last) = await LoseAsync(cluster, "H");
+        await RestartAsync(cluster, holders[1..]);
+
+        await cluster.RemoveAsync(holders[0], at: "s2");
+        Assert.True(await cluster.StoreAsync("S") > last);
+    }
+
+    /// <param name="isReplaced">Whether an empty server has taken the place of the lost one. If not, its removal has begun without a warning.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task DamageThatIsFoundLater_WaitsForTheOperator_AndTheLogSaysWhatToDo(bool isReplaced)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(5);
+        var (holders, last) = await LoseAsync(cluster, "HW");
+        await RestartAsync(cluster, holders[2..]);
+        var host = cluster.Named(holders[2]).Host;
+        var lost = host.Services.Peers.Current.NumberOf(holders[0]);
+        await MemoryCluster.InsistAsync(async () => (await (isReplaced
+            ? host.Metadata.RegisterSiloAsync(new PeerIdentity(holders[0], new Guid(7, 0, 0, new byte[8])), lost, StorageOptions.NewestLevel)
+            : host.Metadata.ChangeSiloAsync(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = lost.Value } }))).Error is null);
+        await RestartAsync(cluster, holders[1..2]);
+
+        await cluster.WarnsAsync("stream S", $"waits for {holders[0]}", "bayou cluster remove");
+        Assert.DoesNotContain(cluster.Servers, static server => server["S"] is { IsLeading: true });
+        Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[2])).Warnings[0], StringComparison.Ordinal);
+        Assert.True(await cluster.StoreAsync("S") > last);
+    }
+
+    [Fact]
+    public async Task DamagedMetadata_AreNamedInTheLog_AndInTheRefusalOfTheRemoval()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.EndAsync(isKilled: false, cluster.Named("s0"), cluster.Named("s1"));
+        cluster.HasDamage = true;
+        cluster.Damage("s1", GroupId.Metadata, HardState);
+        var starting = cluster.RestoreAsync("s1");
+
+        await cluster.WarnsAsync("metadata", "s0", "bayou recover");
+        var refusal = await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true);
+        Assert.Equal(AdminOutcome.Unavailable, refusal.Outcome);
+        Assert.Contains("bayou recover", refusal.Message, StringComparison.Ordinal);
+        await Task.WhenAll(starting, cluster.RestoreAsync("s0"));
+    }
+
+    [Fact]
+    public async Task DamagedSegmentOfTheOnlyReplicaThatIsLeft_IsNamedInTheLog()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var (holders, _) = await LoseAsync(cluster, "W");
+        var disk = cluster.DiskOf(holders[1]);
+        var folder = $"seg/{Assert.Single(disk.List("seg"))}";
+        disk.Delete($"{folder}/{disk.List(folder).Single(static name => name.EndsWith(".seg", StringComparison.Ordinal))}");
+        await RestartAsync(cluster, holders[1..]);
+
+        Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[1])).Warnings[0], StringComparison.Ordinal);
+        await cluster.WarnsAsync("The only copy of stream S is damaged");
+    }
+
+    private static Task RestartAsync(MemoryCluster cluster, List<string> names) => Task.WhenAll(names.Select(cluster.RestoreAsync));
+
+    /// <summary>Ends and damages the servers of a stream. Returns their names, that of the lost one first, and the last sequence.</summary>
+    private static async Task<(List<string> Holders, ulong Last)> LoseAsync(MemoryCluster cluster, string survivors)
+    {
+        var holders = await cluster.PlaceAsync("S", survivors.Length + 1);
+        var (group, last) = (cluster.Servers.First().PlacementOf("S")!.Group, await cluster.StoreAsync("S"));
+        await MemoryCluster.UntilAsync(() => holders.TrueForAll(name => cluster.Named(name)["S"]?.LastSequence == last));
+        if (survivors.ToList().FindIndex(char.IsLower) is >= 0 and var behind)
+        {
+            await cluster.EndAsync(isKilled: false, cluster.Named(holders[behind + 1]));
+            last = await cluster.StoreAsync("S");
+        }
+
+        await cluster.EndAsync(isKilled: false, cluster.Servers.Where(server => holders.Contains(server.Name)));
+        cluster.HasDamage = true;
+        foreach (var (name, kind) in holders[1..].Zip(survivors.ToUpperInvariant()).Where(static survivor => survivor.Second != 'W'))
+        {
+            cluster.Damage(name, group, kind == 'E' ? Entries : HardState);
+        }
+
+        return (holders, last);
+    }
+}

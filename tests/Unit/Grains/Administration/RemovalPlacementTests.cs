@@ -1,0 +1,93 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Metadata.Log;
+using Bayou.Replication.Peers;
+using Bayou.Unit.Grains.Replicas;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Administration;
+
+/// <summary>Where the replicas of a removed server go.</summary>
+public sealed class RemovalPlacementTests
+{
+    [Theory]
+    [InlineData("")]
+    [InlineData("az:")]
+    public async Task Replicas_GoToNoServerThatIsDownOrDrained(string zoneTag)
+    {
+        await using var cluster = await StartAsync(size: 4, zoneTag, static name => name == "s0" ? "az:1" : "az:2");
+        var streams = new List<string>();
+        for (var number = 0; number < 12; number++)
+        {
+            streams.AddRange(await cluster.PlaceAsync($"S{number}", replicas: 1) is ["s0"] ? [$"S{number}"] : []);
+        }
+
+        await MemoryCluster.InsistAsync(async () => (await cluster.AdministrationAt("s3").DrainAsync("s1", dryRun: false)).Outcome != AdminOutcome.Unavailable);
+        await cluster.EndAsync(isKilled: false, cluster.Named("s2"));
+        await MemoryCluster.UntilAsync(() => cluster.Named("s3").Host.AbsentPeers is ["s2"]);
+
+        var plan = await cluster.RemoveAsync("s0", at: "s3", dryRun: true);
+        Assert.Equal(["s3", "s3", "s3"], plan.Moves.Where(static move => move.Channel is not null).Select(static move => move.To));
+        await cluster.RemoveAsync("s0", at: "s3");
+        var target = cluster.Named("s3");
+        Assert.All(streams, stream => Assert.Equal(target.Host.Life.Silo, new ReplicaId(Assert.Single(target.PlacementOf(stream)!.Replicas)).Silo));
+    }
+
+    [Fact]
+    public async Task DryRun_ShowsTheRemovalOfASecondLostServer()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(5);
+        var holders = await cluster.PlaceAsync("S", replicas: 5);
+        await cluster.StoreAsync("S");
+        await cluster.EndAsync(isKilled: false, cluster.Named(holders[0]), cluster.Named(holders[1]));
+        var host = cluster.Named(holders[2]).Host;
+        var first = new RemoveSilo { Silo = host.Services.Peers.Current.NumberOf(holders[0]).Value };
+
+        // The group cannot report that it does without the first one, so that removal lasts.
+        foreach (var server in cluster.Servers)
+        {
+            await server["S"].Replica.QueryAsync(() => server["S"].Replica.Settled = static (_, _) => { });
+        }
+
+        await MemoryCluster.InsistAsync(async () => (await host.Metadata.ChangeSiloAsync(new MetadataCommand { RemoveSilo = first })).Error is null);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server.Host.AbsentPeers.Count == 2));
+
+        var plan = await cluster.RemoveAsync(holders[1], at: holders[2], dryRun: true);
+        Assert.True(plan.Outcome == AdminOutcome.Done, plan.Message);
+        Assert.True(host.IsMember(holders[0]));
+        Assert.Equal(plan.Moves, (await cluster.RemoveAsync(holders[1], at: holders[2])).Moves);
+    }
+
+    [Fact]
+    public async Task StreamWhoseCopiesAreAllLost_BeginsEmptyInAsManyZonesAsAreLeft()
+    {
+        await using var cluster = await StartAsync(size: 5, "az:", static name => name switch { "s0" => "az:0", "s1" or "s2" or "s3" => "az:1", _ => "az:2" });
+        await cluster.PlaceAsync("S", replicas: 3);
+        var server = cluster.Named("s1");
+        var (host, lost) = (server.Host, server.PlacementOf("S")!);
+        var removal = new RemoveSilo { Silo = host.Services.Peers.Current.NumberOf("s0").Value };
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            await host.Metadata.ChangeSiloAsync(new MetadataCommand { RemoveSilo = removal });
+            await host.Metadata.RecreateAsync("*S", lost);
+            await host.Metadata.PassBarrierAsync();
+            return true;
+        });
+
+        var placement = server.PlacementOf("S");
+        Assert.NotNull(placement);
+        Assert.Equal((true, 3, true), (placement.Group > lost.Group, placement.Replicas.Count, placement.IsKeptOn(cluster.Named("s4").Host.Life.Silo)));
+    }
+
+    private static async Task<MemoryCluster> StartAsync(int size, string zoneTag, Func<string, string> zoneOf)
+    {
+        var cluster = await MemoryCluster.StartAsync(size, tagsOf: name => [zoneOf(name)], zoneTag: zoneTag);
+        await cluster.RaiseAsync(FormatLevels.Zones);
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            await Task.WhenAll(cluster.Servers.Select(static server => server.Host.TellTagsAsync()));
+            return true;
+        });
+        return cluster;
+    }
+}
