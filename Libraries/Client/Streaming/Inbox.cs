@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Threading.Channels;
 using Bayou.Client.Streaming.Wire;
 using Google.Protobuf;
@@ -12,11 +13,17 @@ namespace Bayou.Client.Streaming;
 /// </summary>
 internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvider time)
 {
-    private readonly Channel<MsgProto> _messages = Channel.CreateUnbounded<MsgProto>(new UnboundedChannelOptions { SingleWriter = true });
+    /// <summary>Most channels whose progress is kept. Beyond that it is dropped, at the price of repeats after a renewal.</summary>
+    private const int MaxChannels = 10_000;
+
+    private readonly Channel<(MsgProto Message, bool IsNew)> _messages =
+        Channel.CreateUnbounded<(MsgProto, bool)>(new UnboundedChannelOptions { SingleWriter = true });
+
+    private readonly Dictionary<string, ChannelProgress> _progress = new(StringComparer.Ordinal);
     private readonly HashSet<(string Channel, ulong Sequence)> _unread = [];
     private readonly Lock _gate = new();
     private readonly long _begun = time.GetTimestamp();
-    private ulong _lastSequence;
+    private long _unbrokenSince = time.GetTimestamp();
 
     public SubscriptionRequest Request => request;
 
@@ -30,29 +37,61 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvi
     public IAsyncDisposable? Interest { get; set; }
 
     /// <summary>
-    /// Builds the request to resubscribe at a server that has forgotten the client. The server remembers a durable's position; any other subscription resumes
-    /// after the last message received, or at the time when it began. A wildcard subscription that has had messages has no single position, so it starts as it
-    /// did the first time. So does a member of a queue group that has had none, since the others have had them.
+    /// Builds the request to resubscribe at a server that has forgotten the client. A subscription to one channel resumes after the messages that are known to
+    /// have arrived. Without such a position it starts at the time when it began, and passes over what it has had. The server ignores all this for a durable or
+    /// a queue group that it still has.
     /// </summary>
     public SubscriptionRequest Renew()
     {
         var renewed = request.Clone();
         lock (_gate)
         {
-            if (request.DurableName.Length == 0 && _lastSequence > 0 && !request.Subject.AsSpan().ContainsAny('*', '>'))
+            // Messages of a wildcard subscription bear the names of their channels, so nothing is found for it.
+            var own = request.DurableName.Length == 0 ? _progress.GetValueOrDefault(request.Subject) : null;
+            if ((request.QueueGroup.Length > 0 ? own?.Settled : own?.Received) is > 0 and var arrived)
             {
                 renewed.StartPosition = StartPosition.BySequence;
-                renewed.StartSequence = _lastSequence + 1;
+                renewed.StartSequence = arrived + 1;
+                return renewed;
             }
-            else if (_lastSequence == 0
-                && request is { DurableName: "", QueueGroup: "", StartPosition: not (StartPosition.BySequence or StartPosition.FromFirst) })
+
+            // A queue group that still exists may send this member an old message of another, which must not be passed over.
+            if (request is { DurableName: "", QueueGroup: "" })
             {
-                renewed.StartPosition = StartPosition.ByAge;
-                renewed.StartTimeDelta += time.GetElapsedTime(_begun).Ticks * TimeSpan.NanosecondsPerTick;
+                foreach (var progress in _progress.Values)
+                {
+                    progress.Replay();
+                }
             }
         }
 
+        if (request.StartPosition is not (StartPosition.BySequence or StartPosition.FromFirst))
+        {
+            renewed.StartPosition = StartPosition.ByAge;
+            renewed.StartTimeDelta += time.GetElapsedTime(_begun).Ticks * TimeSpan.NanosecondsPerTick;
+        }
+
         return renewed;
+    }
+
+    /// <summary>Takes the result of a check of the session: whether the server has been within reach since the last one.</summary>
+    public void OnChecked(bool isUnbroken)
+    {
+        if (!isUnbroken || !IsSubscribed)
+        {
+            _unbrokenSince = time.GetTimestamp();
+        }
+        else if (time.GetElapsedTime(_unbrokenSince).TotalSeconds > request.AckWaitSeconds + 1.0)
+        {
+            _unbrokenSince = time.GetTimestamp();
+            lock (_gate)
+            {
+                foreach (var progress in _progress.Values)
+                {
+                    progress.Settle();
+                }
+            }
+        }
     }
 
     public void OnMessage(string subject, string? replyTo, in ReadOnlySequence<byte> payload)
@@ -70,24 +109,36 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvi
 
         lock (_gate)
         {
+            if (_progress.Count > MaxChannels)
+            {
+                _progress.Clear();
+            }
+
+            var isNew = (CollectionsMarshal.GetValueRefOrAddDefault(_progress, message.Subject, out _) ??= new()).Take(message);
             if (_unread.Add((message.Subject, message.Sequence)))
             {
-                _lastSequence = Math.Max(_lastSequence, message.Sequence);
-                _messages.Writer.TryWrite(message);
+                _messages.Writer.TryWrite((message, isNew));
             }
         }
     }
 
     public async IAsyncEnumerable<MsgProto> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var message in _messages.Reader.ReadAllAsync(cancellation))
+        await foreach (var (message, isNew) in _messages.Reader.ReadAllAsync(cancellation))
         {
             lock (_gate)
             {
                 _unread.Remove((message.Subject, message.Sequence));
             }
 
-            yield return message;
+            if (isNew)
+            {
+                yield return message;
+            }
+            else
+            {
+                await AcknowledgeAsync(message, cancellation);
+            }
         }
     }
 

@@ -107,7 +107,14 @@ internal sealed class PublishWindow(
             else if (!publish.IsSent)
             {
                 publish.IsSent = true;
-                await SendAsync(publish, cancellation);
+                try
+                {
+                    await SendAsync(publish, cancellation);
+                }
+                catch (NatsPayloadTooLargeException exception)
+                {
+                    publish.Answer.TrySetException(exception);
+                }
             }
         }
 

@@ -67,7 +67,11 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         var request = _lost ?? await PrepareAsync(cancellation);
         _lost = request;
         var response = await RequestAsync(
-            $"{options.DiscoverPrefix}.{options.ClusterId}", request, ConnectResponse.Parser, static response => response.Error, cancellation);
+            $"{options.DiscoverPrefix}.{options.ClusterId}",
+            _ => Task.FromResult<IMessage>(request),
+            ConnectResponse.Parser,
+            static response => response.Error,
+            cancellation);
         _lost = null;
         if (response.Error.Length == 0)
         {
@@ -115,17 +119,21 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         return hadGap ? RegistrationState.Returned : RegistrationState.Known;
     }
 
-    /// <summary>Sends a request, and retries while no server can answer yet: the server is starting, or the cluster has no leader.</summary>
+    /// <summary>
+    /// Sends a request, and retries while no server can answer yet: the server is starting, or the cluster has no leader. <paramref name="prepare"/> makes the
+    /// request for each try, and is told whether an earlier one may have been carried out.
+    /// </summary>
     /// <exception cref="TimeoutException">There was no answer in time.</exception>
     public async Task<TAnswer> RequestAsync<TAnswer>(
-        string subject, IMessage request, MessageParser<TAnswer> parser, Func<TAnswer, string> errorOf, CancellationToken cancellation)
+        string subject, Func<bool, Task<IMessage>> prepare, MessageParser<TAnswer> parser, Func<TAnswer, string> errorOf, CancellationToken cancellation)
         where TAnswer : IMessage<TAnswer>
     {
-        var payload = request.ToByteArray();
         var start = time.GetTimestamp();
+        var mayBeDone = false;
         while (true)
         {
             var error = "nobody listens";
+            var payload = (await prepare(mayBeDone)).ToByteArray();
             if (await bus.RequestAsync(subject, payload, options.RequestTimeout, cancellation) is { } bytes)
             {
                 var answer = parser.ParseFrom(bytes);
@@ -134,6 +142,8 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
                 {
                     return answer;
                 }
+
+                mayBeDone = true;
             }
 
             if (time.GetElapsedTime(start) + RetryDelay > (options.RequestTimeout < AbsenceTimeout ? options.RequestTimeout : AbsenceTimeout))

@@ -12,6 +12,7 @@ internal sealed class StreamingSession : IAsyncDisposable
 {
     private const string UnknownClient = "stan: unknown clientID";
     private const string UnknownChannel = "stan: unknown channel";
+    private const string UnknownSubscription = "stan: invalid subscription";
 
     /// <summary>Bayou answers a request to close this inbox with <see cref="EmptyChannel"/>, if the channel is empty.</summary>
     private const string EmptyQuestion = "_BAYOU.is_empty";
@@ -23,6 +24,9 @@ internal sealed class StreamingSession : IAsyncDisposable
     private readonly Registration _registration;
     private readonly PublishWindow _publishes;
     private readonly List<Inbox> _inboxes = [];
+
+    /// <summary>Subscriptions that the server may have although the program does not: the answer to their request was lost, or their close was.</summary>
+    private readonly List<Inbox> _strays = [];
 
     /// <summary>Held during every operation that changes the server's state of this client.</summary>
     private readonly SemaphoreSlim _turn = new(1);
@@ -76,11 +80,11 @@ internal sealed class StreamingSession : IAsyncDisposable
             inbox.Interest = await _bus.SubscribeAsync(inbox.Request.Inbox, inbox.OnMessage, cancellation);
             try
             {
-                var error = await RegisterAsync(inbox, inbox.Request, cancellation);
+                var error = await RegisterAsync(inbox, () => inbox.Request, cancellation);
                 if (error == UnknownClient && await AlignAsync(cancellation))
                 {
                     // The server had just restarted, and the client is now registered again.
-                    error = await RegisterAsync(inbox, inbox.Request, cancellation);
+                    error = await RegisterAsync(inbox, () => inbox.Request, cancellation);
                 }
 
                 Registration.Check(error ?? "");
@@ -113,11 +117,15 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
         catch (Exception exception) when (exception is ChannelException or TimeoutException or NatsException or ObjectDisposedException)
         {
-            // If the server missed the close request, it notices later that the subscription's inbox has no subscriber.
+            // The next check closes it.
         }
         finally
         {
-            _inboxes.Remove(inbox);
+            if (_inboxes.Remove(inbox))
+            {
+                _strays.Add(inbox);
+            }
+
             _turn.Release();
         }
 
@@ -195,7 +203,9 @@ internal sealed class StreamingSession : IAsyncDisposable
     {
         try
         {
-            switch (await _registration.CheckAsync(cancellation))
+            var state = await _registration.CheckAsync(cancellation);
+            _inboxes.ForEach(inbox => inbox.OnChecked(isUnbroken: state == RegistrationState.Known));
+            switch (state)
             {
                 case RegistrationState.Away:
                     _publishes.Hold();
@@ -215,16 +225,37 @@ internal sealed class StreamingSession : IAsyncDisposable
                     break;
             }
 
+            var isAligned = true;
             foreach (var inbox in _inboxes.Where(static inbox => !inbox.IsSubscribed).ToList())
             {
-                if (await RegisterAsync(inbox, inbox.Renew(), cancellation) is { } error)
-                {
-                    _inboxes.Remove(inbox);
-                    await inbox.EndAsync(new ChannelException(error));
-                }
+                isAligned &= await TryAsync(() => RenewAsync(inbox, cancellation));
             }
 
             await _publishes.SendHeldAsync(cancellation);
+            foreach (var stray in _strays.Except(_inboxes).ToList())
+            {
+                isAligned &= await TryAsync(() => CloseStrayAsync(stray, cancellation));
+            }
+
+            return isAligned;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Sends a request about one channel; false if there is no answer. That channel may be the only one that is out of reach.</summary>
+    private async Task<bool> TryAsync(Func<Task> request)
+    {
+        if (!_bus.IsConnected)
+        {
+            return false;
+        }
+
+        try
+        {
+            await request();
             return true;
         }
         catch (TimeoutException)
@@ -233,12 +264,26 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Subscribes at the server; returns the server's error, or null on success.</summary>
-    private async Task<string?> RegisterAsync(Inbox inbox, SubscriptionRequest request, CancellationToken cancellation)
+    private async Task RenewAsync(Inbox inbox, CancellationToken cancellation)
     {
+        if (await RegisterAsync(inbox, inbox.Renew, cancellation) is { } error)
+        {
+            _inboxes.Remove(inbox);
+            await inbox.EndAsync(new ChannelException(error));
+        }
+    }
+
+    /// <summary>
+    /// Subscribes at the server; returns the server's error, or null on success. The server does not recognise a repeated request: it would make a second
+    /// subscription, or find the durable in use. So what an earlier try may have left is closed first.
+    /// </summary>
+    private async Task<string?> RegisterAsync(Inbox inbox, Func<SubscriptionRequest> request, CancellationToken cancellation)
+    {
+        var isSent = false;
         try
         {
-            var response = await AskAsync(_registration.Subjects.SubRequests, request, cancellation);
+            var response = await AskAsync(_registration.Subjects.SubRequests, PrepareAsync, cancellation);
+            _strays.Remove(inbox);
             if (response.Error.Length > 0)
             {
                 return response.Error;
@@ -250,13 +295,39 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
         catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
         {
-            // The server may still create the subscription, and the next request would then find the durable in use.
-            await _registration.TellAsync(
-                _registration.Subjects.SubCloseRequests,
-                new UnsubscribeRequest { ClientId = ClientId, Subject = request.Subject, Inbox = request.Inbox });
+            // Not only at the next check: until then, a member of a queue group would be given a part of the messages.
+            await _registration.TellAsync(_registration.Subjects.SubCloseRequests, CloseOf(inbox));
             throw;
         }
+
+        async Task<IMessage> PrepareAsync(bool mayBeDone)
+        {
+            if (!mayBeDone && isSent)
+            {
+                // No server has heard the last try.
+                return request();
+            }
+
+            foreach (var stray in _strays.FindAll(stray => stray.Request.Subject == inbox.Request.Subject))
+            {
+                await CloseStrayAsync(stray, cancellation);
+            }
+
+            _strays.Add(inbox);
+            isSent = true;
+            return request();
+        }
     }
+
+    /// <summary>Any refusal means that the server has no such subscription.</summary>
+    private async Task CloseStrayAsync(Inbox stray, CancellationToken cancellation)
+    {
+        await AskAsync(_registration.Subjects.SubCloseRequests, CloseOf(stray), cancellation);
+        _strays.Remove(stray);
+    }
+
+    /// <summary>Names the subscription by the inbox of its messages, since its ack inbox may be unknown.</summary>
+    private UnsubscribeRequest CloseOf(Inbox inbox) => new() { ClientId = ClientId, Subject = inbox.Request.Subject, Inbox = inbox.Request.Inbox };
 
     private async Task EndAsync(Inbox inbox, string requests, CancellationToken cancellation)
     {
@@ -266,14 +337,25 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
 
         var request = new UnsubscribeRequest { ClientId = ClientId, Subject = inbox.Request.Subject, Inbox = inbox.AckInbox };
-        Registration.Check((await AskAsync(requests, request, cancellation)).Error);
+        var isRepeated = false;
+        var response = await AskAsync(requests, Prepare, cancellation);
+        Registration.Check(isRepeated && response.Error == UnknownSubscription ? "" : response.Error);
         _inboxes.Remove(inbox);
         await inbox.EndAsync(reason: null);
+
+        Task<IMessage> Prepare(bool mayBeDone)
+        {
+            isRepeated = mayBeDone;
+            return Task.FromResult<IMessage>(request);
+        }
     }
 
     /// <summary>Sends a subscribe, unsubscribe or close request; all three have the same type of reply.</summary>
+    private Task<SubscriptionResponse> AskAsync(string subject, Func<bool, Task<IMessage>> prepare, CancellationToken cancellation) =>
+        _registration.RequestAsync(subject, prepare, SubscriptionResponse.Parser, static response => response.Error, cancellation);
+
     private Task<SubscriptionResponse> AskAsync(string subject, IMessage request, CancellationToken cancellation) =>
-        _registration.RequestAsync(subject, request, SubscriptionResponse.Parser, static response => response.Error, cancellation);
+        AskAsync(subject, _ => Task.FromResult(request), cancellation);
 
     private async Task EndAllAsync(Exception reason, Exception? toReaders)
     {

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using Bayou.Client.Streaming;
 using Bayou.Client.Streaming.Wire;
 using Google.Protobuf;
+using NATS.Client.Core;
 using Xunit;
 
 namespace Bayou.Unit.Client;
@@ -38,6 +39,17 @@ internal sealed class StreamingServerDouble : INatsBus
     /// <summary>Errors in the answers to the next subscriptions.</summary>
     public Queue<string> SubscribeErrors { get; } = [];
 
+    /// <summary>Errors in the answers to the next requests to unsubscribe.</summary>
+    public Queue<string> UnsubscribeErrors { get; } = [];
+
+    /// <summary>The inboxes of the subscriptions that exist. A request is carried out even if its answer is an error.</summary>
+    public List<string> Members { get; } = [];
+
+    /// <summary>A channel whose requests to subscribe get no answer.</summary>
+    public string? SilentChannel { get; set; }
+
+    public int MaxPayload { get; set; } = int.MaxValue;
+
     /// <summary>Whether requests are carried out without an answer.</summary>
     public bool LosesAnswers { get; set; }
 
@@ -55,6 +67,11 @@ internal sealed class StreamingServerDouble : INatsBus
     public ValueTask PublishAsync(string subject, ReadOnlyMemory<byte> payload, string? replyTo, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
+        if (payload.Length > MaxPayload)
+        {
+            throw new NatsPayloadTooLargeException("Too large.");
+        }
+
         if (subject.StartsWith("pub.", StringComparison.Ordinal))
         {
             AnswerPublish(PubMsg.Parser.ParseFrom(payload.Span), replyTo!);
@@ -70,6 +87,11 @@ internal sealed class StreamingServerDouble : INatsBus
     public Task<byte[]?> RequestAsync(string subject, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation)
     {
         Assert.True(IsConnected, "This waits for a connection.");
+        if (subject == "sub" && SubscriptionRequest.Parser.ParseFrom(payload.Span).Subject == SilentChannel)
+        {
+            return Task.FromException<byte[]?>(new TimeoutException());
+        }
+
         var answer = IsAway ? null : Answer(subject, payload.Span)?.ToByteArray();
         return LosesAnswers ? Task.FromException<byte[]?>(new TimeoutException()) : Task.FromResult(answer);
     }
@@ -81,12 +103,16 @@ internal sealed class StreamingServerDouble : INatsBus
     }
 
     /// <summary>Sends a message to the newest subscription.</summary>
-    public void Deliver(ulong sequence, string data = "", uint redeliveryCount = 0)
+    public void Deliver(ulong sequence, string data = "", uint redeliveryCount = 0, string? channel = null, long timestamp = 0)
     {
         var subscription = Subscriptions.Last();
         var message = new MsgProto
         {
-            Sequence = sequence, Subject = subscription.Subject, Data = ByteString.CopyFromUtf8(data), RedeliveryCount = redeliveryCount,
+            Sequence = sequence,
+            Subject = channel ?? subscription.Subject,
+            Data = ByteString.CopyFromUtf8(data),
+            RedeliveryCount = redeliveryCount,
+            Timestamp = timestamp,
         };
         Send(subscription.Inbox, subscription.Inbox, message.ToByteArray());
     }
@@ -127,12 +153,17 @@ internal sealed class StreamingServerDouble : INatsBus
                 };
             case "sub":
                 Subscriptions.Enqueue(SubscriptionRequest.Parser.ParseFrom(payload));
+                Members.Add(Subscriptions.Last().Inbox);
                 return new SubscriptionResponse { AckInbox = "acks", Error = SubscribeErrors.TryDequeue(out var error) ? error : "" };
             case "ping":
                 return new Response { Error = OnPing(Ping.Parser.ParseFrom(payload)) };
             case "subclose":
-                var channel = UnsubscribeRequest.Parser.ParseFrom(payload).Subject;
+                var closing = UnsubscribeRequest.Parser.ParseFrom(payload);
+                var channel = closing.Subject;
+                Members.Remove(closing.Inbox == "acks" ? Subscriptions.Last().Inbox : closing.Inbox);
                 return new SubscriptionResponse { Error = Subscriptions.Any(subscription => subscription.Subject == channel) ? "" : "stan: unknown channel" };
+            case "unsub":
+                return new SubscriptionResponse { Error = UnsubscribeErrors.TryDequeue(out var refusal) ? refusal : "" };
             default:
                 return new Response();
         }

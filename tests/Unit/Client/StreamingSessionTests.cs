@@ -150,6 +150,131 @@ public sealed class StreamingSessionTests : IAsyncDisposable
         Assert.Equal((2, 600_000_000_000), (renewed.StartPosition, renewed.StartTimeDelta));
     }
 
+    /// <summary>The group has ended with the sessions of its members, or a server without a disk has lost the durable.</summary>
+    [Theory]
+    [InlineData("orders", "clerks", null)]
+    [InlineData("orders", null, "bills")]
+    [InlineData("orders.*", null, null)]
+    public async Task ForgottenSubscriptionOfAnyKind_GetsWhatWasPublishedMeanwhile(string channel, string? group, string? durable)
+    {
+        await _session.OpenAsync(Cancellation);
+        await SubscribeAsync(new SubscriptionOptions { QueueGroup = group, DurableName = durable }, channel);
+        _server.Deliver(7, channel: channel.Replace("*", "new", StringComparison.Ordinal));
+        _time.Advance(TimeSpan.FromMinutes(10));
+
+        var renewed = await ForgetAsync();
+        Assert.Equal((2, 600_000_000_000), (renewed.StartPosition, renewed.StartTimeDelta));
+    }
+
+    /// <summary>Message 8 went to another member, or was lost with the connection. Only after an ack wait would it have come again.</summary>
+    [Theory]
+    [InlineData("clerks")]
+    [InlineData(null)]
+    public async Task ForgottenSubscription_GetsWhatWasLeftOutLately(string? group)
+    {
+        await _session.OpenAsync(Cancellation);
+        await SubscribeAsync(new SubscriptionOptions { QueueGroup = group });
+        _server.Deliver(3);
+        _server.Deliver(7);
+        await PassAckWaitsAsync();
+        _server.Deliver(9);
+
+        var renewed = await ForgetAsync();
+        Assert.Equal((3, 8UL), (renewed.StartPosition, renewed.StartSequence));
+    }
+
+    /// <summary>A server without a disk numbers its messages from 1 again.</summary>
+    [Fact]
+    public async Task ForgottenWildcardSubscription_PassesOverWhatItHasHad()
+    {
+        await _session.OpenAsync(Cancellation);
+        var subscription = await SubscribeAsync(new SubscriptionOptions { ManualAcks = true }, "*");
+        _server.Deliver(1, channel: "kept");
+        _server.Deliver(1, channel: "lost");
+        await ReadAsync(subscription, count: 2);
+        await PassAckWaitsAsync();
+
+        await ForgetAsync();
+        _server.Deliver(1, "old", channel: "kept");
+        _server.Deliver(2, "next", channel: "kept");
+        _server.Deliver(1, "anew", channel: "lost", timestamp: 1);
+        Assert.Equal(["next", "anew"], (await ReadAsync(subscription, count: 2)).Select(static message => message.Data));
+        Assert.Equal("kept", Assert.Single(_server.Acks).Subject);
+    }
+
+    [Fact]
+    public async Task ChannelThatDoesNotAnswer_HoldsUpNoOtherSubscriptionAndNoPublish()
+    {
+        await _session.OpenAsync(Cancellation);
+        await SubscribeAsync(channel: "down");
+        await SubscribeAsync();
+        _server.SilentChannel = "down";
+
+        await ForgetAsync();
+        Assert.Equal(["down", "orders", "orders"], _server.Subscriptions.Select(static request => request.Subject));
+        await PublishAsync("a");
+    }
+
+    [Fact]
+    public async Task RepeatedSubscription_LeavesOneMember()
+    {
+        await _session.OpenAsync(Cancellation);
+        _server.SubscribeErrors.Enqueue("leadership lost while committing log");
+        var subscribing = SubscribeAsync();
+        _time.Advance(Registration.RetryDelay);
+        await subscribing;
+        Assert.Single(_server.Members);
+    }
+
+    /// <summary>The member would keep a durable from the program's next try.</summary>
+    [Fact]
+    public async Task SubscriptionWithoutAnswer_IsClosedBeforeTheNext()
+    {
+        await _session.OpenAsync(Cancellation);
+        _server.LosesAnswers = true;
+        await Assert.ThrowsAsync<TimeoutException>(() => SubscribeAsync());
+        _server.LosesAnswers = false;
+        await SubscribeAsync();
+        Assert.Equal([_server.Subscriptions.Last().Inbox], _server.Members);
+    }
+
+    [Fact]
+    public async Task SubscriptionThatEndedWithoutConnection_IsClosedAfterwards()
+    {
+        await _session.OpenAsync(Cancellation);
+        var subscription = await SubscribeAsync();
+        _server.Disconnect();
+        await subscription.DisposeAsync();
+        _server.Reconnect();
+        Assert.True(await _session.CheckAsync(Cancellation));
+        Assert.Empty(_server.Members);
+    }
+
+    [Fact]
+    public async Task RepeatedUnsubscribe_FindsItsWorkDone()
+    {
+        await _session.OpenAsync(Cancellation);
+        var subscription = await SubscribeAsync();
+        _server.UnsubscribeErrors.Enqueue("leadership lost while committing log");
+        _server.UnsubscribeErrors.Enqueue("stan: invalid subscription");
+        var ending = subscription.UnsubscribeAsync(Cancellation);
+        _time.Advance(Registration.RetryDelay);
+        await ending;
+        Assert.Empty(await ReadAsync(subscription, count: 1));
+    }
+
+    [Fact]
+    public async Task HeldPublishThatIsTooLarge_FailsAlone()
+    {
+        await _session.OpenAsync(Cancellation);
+        _server.MaxPayload = 1000;
+        _server.Disconnect();
+        var (large, small) = (PublishAsync(new string('x', 1000)), PublishAsync("a"));
+        _server.Reconnect();
+        await small;
+        await Assert.ThrowsAsync<NatsPayloadTooLargeException>(() => large);
+    }
+
     /// <summary>Two clients of one name would replace each other for ever.</summary>
     [Fact]
     public async Task ReplacedClient_DoesNotComeBack()
@@ -301,13 +426,32 @@ public sealed class StreamingSessionTests : IAsyncDisposable
         return messages;
     }
 
+    /// <summary>Lets the server forget the client, and returns the last request to subscribe after that.</summary>
+    private async Task<Bayou.Client.Streaming.Wire.SubscriptionRequest> ForgetAsync()
+    {
+        var known = _server.Connects.Last().ConnId;
+        _server.OnPing = ping => ping.ConnId == known ? "client has been replaced or is no longer registered" : "";
+        _server.Reconnect();
+        await _session.CheckAsync(Cancellation);
+        return _server.Subscriptions.Last();
+    }
+
+    private async Task PassAckWaitsAsync()
+    {
+        for (var i = 0; i < 2; i++)
+        {
+            _time.Advance(2 * new SubscriptionOptions().AckWait);
+            await _session.CheckAsync(Cancellation);
+        }
+    }
+
     private Task PublishAsync(string text) => _session.PublishAsync("orders", Encoding.UTF8.GetBytes(text), messageId: null, Cancellation);
 
     private IEnumerable<string> Published() => _server.Publishes.Select(static message => message.Data.ToStringUtf8());
 
-    private async Task<ChannelSubscription<string>> SubscribeAsync(SubscriptionOptions? options = null)
+    private async Task<ChannelSubscription<string>> SubscribeAsync(SubscriptionOptions? options = null, string channel = "orders")
     {
         options ??= new SubscriptionOptions();
-        return new(_session, await _session.SubscribeAsync("orders", options, Cancellation), NatsUtf8PrimitivesSerializer<string>.Default, options.ManualAcks);
+        return new(_session, await _session.SubscribeAsync(channel, options, Cancellation), NatsUtf8PrimitivesSerializer<string>.Default, options.ManualAcks);
     }
 }
