@@ -38,7 +38,7 @@ public sealed partial class ClientGrain
         await _changing.WaitAsync();
         try
         {
-            if (!State.IsOpen || request.Session.Value != State.Epoch)
+            if (!State.IsOpen || _isEnding || request.Session.Value != State.Epoch)
             {
                 return SubscribeResult.Refused(Refusals.UnknownClient);
             }

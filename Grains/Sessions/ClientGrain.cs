@@ -47,7 +47,7 @@ public sealed partial class ClientGrain(
     private ulong _lastEpoch;
     private bool _asking;
 
-    /// <summary>Stays set if the end fails, since subscriptions may be gone by then.</summary>
+    /// <summary>Stays set if the end could not be stored, since gateways may have dropped the session by then.</summary>
     private bool _isEnding;
     private bool _isUnsaved;
 
@@ -68,6 +68,7 @@ public sealed partial class ClientGrain(
             FollowChannels();
         }
 
+        StartSweeps();
         return Task.CompletedTask;
     }
 
@@ -86,7 +87,7 @@ public sealed partial class ClientGrain(
         {
             if (_isEnding)
             {
-                await EndAsync();
+                await EndAsync(TakeoverPatience);
             }
 
             if (State.IsOpen && State.HeartbeatInbox == request.HeartbeatInbox && State.ConnIdHex == (request.ConnId.Hex ?? string.Empty))
@@ -104,7 +105,7 @@ public sealed partial class ClientGrain(
                 }
 
                 LogReplaced(Id);
-                await EndAsync();
+                await EndAsync(TakeoverPatience);
             }
 
             session.State = new SessionState
@@ -117,6 +118,7 @@ public sealed partial class ClientGrain(
                 PingInterval = request.PingInterval,
                 PingMaxOut = request.PingMaxOut,
                 User = request.User,
+                Leftovers = State.Leftovers,
             };
             _isUnsaved = true;
 
@@ -164,7 +166,7 @@ public sealed partial class ClientGrain(
                 return false;
             }
 
-            await EndAsync(isCutOff);
+            await EndAsync(ClosePatience, isCutOff);
             LogClosed(Id);
             return true;
         }
@@ -178,10 +180,16 @@ public sealed partial class ClientGrain(
 
     public async Task<bool> AddChannelAsync(SessionEpoch epoch, ChannelName channel)
     {
+        // The new subscription must not meet a member of an earlier session in its queue group.
+        if (State.Leftovers.TryGetValue(channel.Value, out var earlier))
+        {
+            await LeaderCalls.RetryAsync(time, () => TellEndAsync(channel.Value, earlier));
+        }
+
         await _changing.WaitAsync();
         try
         {
-            if (!State.IsOpen || epoch.Value != State.Epoch)
+            if (!State.IsOpen || _isEnding || epoch.Value != State.Epoch)
             {
                 return false;
             }
@@ -201,6 +209,7 @@ public sealed partial class ClientGrain(
     public void Dispose()
     {
         StopHeartbeats();
+        _sweeps?.Dispose();
         _deactivated.Cancel();
         _deactivated.Dispose();
         _changing.Dispose();
@@ -333,27 +342,24 @@ public sealed partial class ClientGrain(
     }
 
     /// <summary>
-    /// Ends the open session. Gateways stop taking its publishes before its successor, if any, is answered; then its
-    /// subscriptions end; the registration goes last, so that a crash in between leaves a session that heartbeats will end.
+    /// Ends the open session. Gateways stop taking its publishes before its successor, if any, is answered. The end is stored before any subscription ends, so
+    /// that a crash leaves a session that is whole or has ended. Channels that take longer than <paramref name="patience"/> are left to the sweeps.
     /// </summary>
-    private async Task EndAsync(bool isCutOff = false)
+    private async Task EndAsync(TimeSpan patience, bool isCutOff = false)
     {
         StopHeartbeats();
         var ended = Info with { IsCutOff = isCutOff };
-        var epoch = new SessionEpoch(State.Epoch);
 
         // From here on lookups must not find the session: a gateway that has dropped it would take it up again, and for good.
         _isEnding = true;
         try
         {
             await gateways.EndSessionAsync(ended);
-            await Task.WhenAll((await ListChannelsAsync()).Select(channel =>
-                LeaderCalls.RetryAsync(time, () => grains.GetChannel(channel).EndSessionAsync(Id, epoch))));
+            var subscribed = (await ListChannelsAsync()).ToList();
             await Task.WhenAll(
-                session.ClearStateAsync(),
+                StoreEndAsync(subscribed),
                 ended.ConnId.IsNone ? Task.CompletedTask : grains.GetGrain<IConnIdGrain>(ended.ConnId.Hex).ClearAsync());
-            _untold.Clear();
-            _lastEpoch = epoch.Value;
+            await TellEndAsync(subscribed, ended.Session.Value, patience);
         }
         finally
         {
@@ -365,7 +371,10 @@ public sealed partial class ClientGrain(
             }
             else
             {
+                _untold.Clear();
+                _lastEpoch = ended.Session.Value;
                 _unsettled.TrySetResult();
+                StartSweeps();
                 Rest();
             }
         }
@@ -374,14 +383,14 @@ public sealed partial class ClientGrain(
     /// <summary>Lets this activation go once it is idle, unless there is something left to do.</summary>
     private void Rest()
     {
-        if (!State.IsOpen && !_isFollowing)
+        if (!State.IsOpen && !_isFollowing && _sweeps is null)
         {
             DelayDeactivation(TimeSpan.Zero);
         }
     }
 
     /// <summary>Nothing is kept of a client id without a session, so epochs follow the clock and not a counter.</summary>
-    private ulong NextEpoch() => Math.Max(_lastEpoch + 1, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
+    private ulong NextEpoch() => Math.Max(Math.Max(_lastEpoch, State.Epoch) + 1, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>Sends a probe to a client's inbox. The loss of a gateway says nothing about the client, so another gateway is tried.</summary>
     private async Task<RequestOutcome> AskAsync(string inbox, TimeSpan timeout)

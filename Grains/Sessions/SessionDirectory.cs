@@ -16,12 +16,13 @@ public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer 
         serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
 
     /// <summary>Every open session by client id, sorted ordinally.</summary>
-    public async Task<SortedDictionary<string, SessionState>> ListAsync()
+    /// <param name="withEnded">Also lists the client ids that only have <see cref="SessionState.Leftovers"/>.</param>
+    public async Task<SortedDictionary<string, SessionState>> ListAsync(bool withEnded = false)
     {
         var sessions = new SortedDictionary<string, SessionState>(StringComparer.Ordinal);
         foreach (var (client, row) in await rows.ReadAsync())
         {
-            if (serializer.Deserialize<SessionState>(BinaryData.FromBytes(row)) is { IsOpen: true } state)
+            if (serializer.Deserialize<SessionState>(BinaryData.FromBytes(row)) is { } state && (state.IsOpen || withEnded))
             {
                 sessions.Add(client, state);
             }

@@ -7,7 +7,7 @@ namespace Bayou.Grains.Sessions;
 
 /// <summary>
 /// Activates session grains that no call would activate: after a start, and after the loss of the silo that they were on, they must send heartbeats although
-/// their clients have noticed nothing.
+/// their clients have noticed nothing, or tell channels of an end.
 /// </summary>
 public sealed partial class SessionRecovery(
     ReplicaHost host, SessionDirectory sessions, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time, ILogger<SessionRecovery> logger)
@@ -18,15 +18,15 @@ public sealed partial class SessionRecovery(
     /// <summary>Activates every session. Returns the number of sessions, and of subscriptions on this silo's channels.</summary>
     public async Task<(int Sessions, int Subscriptions)> ResumeAsync()
     {
-        var clients = (await sessions.ListAsync()).Keys;
+        var clients = await sessions.ListAsync(withEnded: true);
 #pragma warning disable RS0030 // The simulation of replicas does not run this, and a world has the pool.
         await Parallel.ForEachAsync(
-            clients,
+            clients.Keys,
             new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
             async (client, stopping) => await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(client).FindAsync(), stopping));
 #pragma warning restore RS0030
         var counts = await Task.WhenAll(host.Channels.Select(channel => channel.QueryAsync(machine => machine.Subscriptions.Count)));
-        return (clients.Count, counts.Sum());
+        return (clients.Values.Count(static state => state.IsOpen), counts.Sum());
     }
 
     /// <summary>Resumes the sessions of lost silos, until cancelled. The silo that leads the metadata does this for the whole cluster.</summary>

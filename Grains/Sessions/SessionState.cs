@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Sessions;
 
-/// <summary>State of a client id while its session is open.</summary>
+/// <summary>State of a client id while its session is open, or has <see cref="Leftovers"/>.</summary>
 [GenerateSerializer, Alias("Bayou.SessionState")]
 public sealed class SessionState
 {
@@ -35,6 +35,9 @@ public sealed class SessionState
 
     /// <summary>The session's wildcard subscriptions, by ack secret.</summary>
     [Id(10)] public Dictionary<ulong, WildcardSubscription> Wildcards { get; set; } = [];
+
+    /// <summary>Channels that may not have heard of the end of an earlier session, each with the epoch of the last such session.</summary>
+    [Id(11)] public Dictionary<string, ulong> Leftovers { get; set; } = [];
 
     public ConnId ConnId => new(ConnIdHex);
 }

@@ -54,7 +54,7 @@ public sealed class RepeatedChangeTests
         await RepeatAsync("session", async () => Assert.Null(await client.UnsubscribeAsync(closing)));
     }
 
-    /// <summary>Its subscriptions have ended. A client that found the session open would wait for messages for ever.</summary>
+    /// <summary>The gateways have dropped it, and its client may have been told so.</summary>
     [Fact]
     public async Task A_session_whose_end_was_not_stored_stays_ended_and_a_heartbeat_removes_it()
     {
@@ -76,6 +76,32 @@ public sealed class RepeatedChangeTests
         await client.ConnectAsync(Hello);
         Assert.True(_storage.SessionCleared.Task.IsCompleted);
         Assert.NotNull(await client.FindAsync());
+    }
+
+    [Fact]
+    public async Task A_session_whose_end_was_not_stored_takes_no_subscription()
+    {
+        await using var server = await StartAsync();
+        var client = server.Grains.GetGrain<IClientGrain>("c");
+        var session = (await client.ConnectAsync(Hello)).Session;
+        await FailToCloseAsync(server);
+
+        _storage.Failing = null;
+        Assert.False(await client.AddChannelAsync(session, new ChannelName("songs")));
+    }
+
+    /// <summary>An earlier try was stored although it seemed to fail. Its client is gone, and the channels have yet to hear of the end.</summary>
+    [Fact]
+    public async Task A_session_whose_end_meets_a_newer_state_is_read_again_without_a_call()
+    {
+        await using var server = await StartAsync();
+        _storage.Failure = new InconsistentStateException();
+        var client = server.Grains.GetGrain<IClientGrain>("c");
+        await client.ConnectAsync(Hello);
+        _storage.Failing = "session";
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => client.CloseAsync(expected: null));
+        await Eventually.HoldsAsync(() => Task.FromResult(_storage.Read.Count(static name => name == "session") == 2));
     }
 
     private async Task<IClientGrain> FailToCloseAsync(GrainServer server)
@@ -110,17 +136,26 @@ public sealed class RepeatedChangeTests
         /// <summary>The writes of that state that succeed first.</summary>
         public int GoodWrites { get; set; }
 
+        public Exception Failure { get; set; } = new TimeoutException();
+
+        public ConcurrentQueue<string> Read { get; } = new();
+
         public ConcurrentQueue<string> Written { get; } = new();
 
         public TaskCompletionSource SessionCleared { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => Task.CompletedTask;
+        public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
+        {
+            Read.Enqueue(stateName);
+            grainState.State = Activator.CreateInstance<T>();
+            return Task.CompletedTask;
+        }
 
         public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
         {
             if (stateName == Failing)
             {
-                return Task.FromException(new TimeoutException());
+                return Task.FromException(Failure);
             }
 
             grainState.State = Activator.CreateInstance<T>();
@@ -136,7 +171,7 @@ public sealed class RepeatedChangeTests
         {
             if (stateName == Failing && GoodWrites-- <= 0)
             {
-                return Task.FromException(new TimeoutException());
+                return Task.FromException(Failure);
             }
 
             Written.Enqueue(stateName);
