@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Stan;
 
@@ -18,6 +19,12 @@ internal sealed class PublishRights(string publishPrefix)
     {
         var length = _prefix.Length + channel.Length;
         if (message.Subject.Length == length && message.Subject.EndsWith(channel))
+        {
+            return true;
+        }
+
+        // A Bayou server of this cluster, such as a standby, has checked the channel of a delayed publish before it passed that on.
+        if (message.Publisher is Peer { IsRouteOfCluster: true } && message.Subject.IndexOf((byte)'/') == length && message.Subject[..length].EndsWith(channel))
         {
             return true;
         }

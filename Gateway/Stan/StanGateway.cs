@@ -133,17 +133,33 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
     void ILocalGateway.ExpectAcks(ChannelName channel, AckInbox inbox)
     {
-        foreach (var subject in SubjectsOf(inbox))
+        var account = Find(channel);
+        foreach (var used in InboxesOf(inbox))
         {
-            Find(channel).Router.Expect(subject);
+            if (_acks is null)
+            {
+                account.Router.Expect(Encoding.UTF8.GetBytes(used.ToString()));
+            }
+            else
+            {
+                account.FormerAcks.Expect(used);
+            }
         }
     }
 
     void ILocalGateway.ForgetAcks(ChannelName channel, AckInbox inbox)
     {
-        foreach (var subject in SubjectsOf(inbox))
+        var account = Find(channel);
+        foreach (var used in InboxesOf(inbox))
         {
-            Find(channel).Router.Forget(subject);
+            if (_acks is null)
+            {
+                account.Router.Forget(Encoding.UTF8.GetBytes(used.ToString()));
+            }
+            else
+            {
+                account.FormerAcks.Forget(used);
+            }
         }
     }
 
@@ -214,13 +230,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     public void Dispose() => _registration.Dispose();
 
     /// <summary>
-    /// The subjects on which a member may ack from any server; none if the ack prefix's pattern covers them. Includes the wildcard ack inbox if such
-    /// subscriptions are allowed, since a client that subscribed by wildcard has one ack inbox for all channels.
+    /// The inboxes on which a member may ack. Includes the wildcard ack inbox if such subscriptions are allowed, since a client that subscribed by wildcard has
+    /// one ack inbox for all channels.
     /// </summary>
-    private IEnumerable<byte[]> SubjectsOf(AckInbox inbox) =>
-        _acks is not null ? []
-        : _takesWildcards ? [Encoding.UTF8.GetBytes(inbox.ToString()), Encoding.UTF8.GetBytes(AckInbox.OfWildcard(inbox.Secret).ToString())]
-        : [Encoding.UTF8.GetBytes(inbox.ToString())];
+    private AckInbox[] InboxesOf(AckInbox inbox) => _takesWildcards ? [inbox, AckInbox.OfWildcard(inbox.Secret)] : [inbox];
 
     private StanAccount Find(ChannelName channel) => Find(ChannelKey.Parse(channel.Value).Account);
 
@@ -241,7 +254,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Timeout = _partition is null ? TimeSpan.Zero : Partition.Timeout },
             replies,
             new StanDeliveries(replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
-            new InboxRequests(Id, replies, router, _time));
+            new InboxRequests(Id, replies, router, _time),
+            new FormerAcks(router, new AckSubscriber(_ackCollectors, _logger, keys)));
     }
 
     private void ForgetSessions()
@@ -276,9 +290,9 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         }
         else
         {
-            // Subscriptions outlive a restart, so own clients may have ack inboxes of the form that another configuration gave out.
+            // Subscriptions outlive a restart, so clients may have ack inboxes of the form that another configuration gave out.
             var former = new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: _clusterAcks.Length);
-            _service.Keep(_clusterAcks.Subject, former, scope: InterestScope.Local, router: account.Router);
+            _service.Keep(_clusterAcks.Subject, former, router: account.Router);
         }
 
         // Interest in acks without a prefix is announced to foreign servers one inbox at a time, if such inboxes are still given out.

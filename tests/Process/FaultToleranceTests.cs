@@ -90,6 +90,62 @@ public sealed class FaultToleranceTests
     }
 
     [Fact]
+    public async Task Acks_of_a_subscription_from_before_the_group_count_when_they_come_through_a_standby()
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        await using var alone = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
+        await using var connection = await NatsConnection.ConnectAsync(alone.Port, reconnects: true);
+        var client = await StanClient.ConnectAsync(connection);
+        var subscription = await client.SubscribeAsync("pair", OneAtATime);
+        var reconnected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        connection.Reconnected += () => reconnected.TrySetResult();
+        Assert.Equal(0, await alone.StopAsync());
+
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
+        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1) with { Port = alone.Port });
+        await reconnected.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
+        await AssertAcksCountAsync(subscription);
+    }
+
+    [Fact]
+    public async Task Acks_of_a_subscription_from_the_time_of_the_group_count_when_they_come_through_a_foreign_server()
+    {
+        using var directory = new TemporaryDirectory();
+        using var other = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        var foreign = Launch(other, routes, 0);
+        await using var front = await ServerProcess.StartAsync(foreign with { Flags = ["-cid", "other", .. foreign.Flags.Skip(3)] });
+        await using var member = await ServerProcess.StartAsync(Launch(directory, routes, 1));
+        await using var connection = await NatsConnection.ConnectAsync(front.Port);
+        await WaitUntilServedAsync(connection);
+        var subscription = await (await StanClient.ConnectAsync(connection)).SubscribeAsync("pair", OneAtATime);
+        Assert.Equal(0, await member.StopAsync());
+
+        await using var alone = await ServerProcess.StartAsync(member.Launch with { Flags = [.. member.Launch.Flags.Skip(3)] });
+        await AssertAcksCountAsync(subscription);
+    }
+
+    [Fact]
+    public async Task Client_of_a_standby_publishes_with_a_delay()
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
+        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1));
+        await standby.WaitForLogAsync("Standby of group pair");
+        await using var connection = await NatsConnection.ConnectAsync(standby.Port);
+        await WaitUntilServedAsync(connection);
+        await connection.AskJetStreamAsync(
+            "STREAM.CREATE.later", """{"name":"later","subjects":["later"],"allow_msg_schedules":true,"metadata":{"bayou.stan":"on"}}""");
+        var client = await StanClient.ConnectAsync(connection);
+        var subscription = await client.SubscribeAsync("later");
+
+        await client.PublishAsync("later/0.1s", "call back");
+        Assert.Equal("call back", (await subscription.NextAsync()).Data.ToStringUtf8());
+    }
+
+    [Fact]
     public async Task Standby_serves_clients_of_JetStream_too_and_they_go_on_when_it_takes_over()
     {
         await NodePackages.EnsureAsync();
@@ -132,6 +188,19 @@ public sealed class FaultToleranceTests
             .. number == 0 ? Array.Empty<string>() : ["-routes", $"nats://127.0.0.1:{routes[0]}"],
         ],
     };
+
+    private static void OneAtATime(TestKit.Stan.Wire.SubscriptionRequest request) => (request.MaxInFlight, request.AckWaitInSecs) = (1, 3600);
+
+    /// <summary>The second message comes only when the first is acknowledged.</summary>
+    private static async Task AssertAcksCountAsync(StanSubscription subscription)
+    {
+        await WaitUntilServedAsync(subscription.Client.Nats);
+        await subscription.Client.PublishAsync("pair", 1, 2);
+        Assert.Equal([1UL, 2UL], (await subscription.TakeAndAckAsync(2)).Select(static message => message.Sequence));
+    }
+
+    private static Task WaitUntilServedAsync(NatsConnection connection) =>
+        Eventually.HoldsAsync(async () => !(await connection.RequestAsync(StanClient.Discover, [])).IsNoResponders);
 
     private static async Task<HttpStatusCode> AskAsync(ServerProcess server)
     {

@@ -58,6 +58,9 @@ public abstract class Peer : Connection
     /// </summary>
     internal bool IsForeign { get; set; }
 
+    /// <summary>Whether this is a route to a Bayou server that is not of another streaming cluster.</summary>
+    public bool IsRouteOfCluster => Kind == ConnectionKind.Route && !IsForeign;
+
     /// <summary>Whether this server answers the streaming requests of the other server's clients.</summary>
     internal bool IsServed { get; set; }
 

@@ -17,7 +17,7 @@ public sealed class SurfaceTests
 
         // The sender of a message.
         "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "ConnectOptions", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl",
-        "PassedUser", "RequestInfo",
+        "PassedUser", "Peer", "RequestInfo",
 
         // Accounts and users.
         "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "SubjectPermissions",

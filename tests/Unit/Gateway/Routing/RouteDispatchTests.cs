@@ -52,6 +52,16 @@ public sealed class RouteDispatchTests : IDisposable
         Assert.Equal(receivers > 0, _one.TakeLines().Length > 0);
     }
 
+    [Theory]
+    [InlineData("_STAN.pub.c.open/1.5s", 1)]
+    [InlineData("_STAN.pub.c.secret/1.5s", 0)]
+    public void DelayedPublishToAChannel_LeavesOnlyWithThePermissionForIt(string subject, int receivers)
+    {
+        _one.Want("_STAN.pub.c.>");
+        _client.Restrict(new UserPermissions { Publish = new() { Deny = ["_STAN.pub.c.secret"] } });
+        Assert.Equal(receivers, Publish(subject, "x").ReceiverCount);
+    }
+
     /// <summary>A streaming server with <c>nats_server_url</c> is a client here.</summary>
     [Theory]
     [InlineData("\u0012\u0004open", 1)]
