@@ -17,6 +17,7 @@ internal static partial class NativeDisk
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
     private const int AdviceDontNeed = 4;
+    private const uint WriteAndWait = 1 | 2 | 4; // SYNC_FILE_RANGE_WAIT_BEFORE | WRITE | WAIT_AFTER
 
     private static readonly int OpenDirect = OpenReadWrite | KernelNumbers.Direct(RuntimeInformation.ProcessArchitecture);
 
@@ -32,6 +33,19 @@ internal static partial class NativeDisk
 
     /// <summary>syncfs: syncs the whole file system of the handle, and reports errors since the handle was opened.</summary>
     public static void SyncFileSystem(SafeFileHandle handle, string path) => Check(FileSystemSync(handle), "syncfs", path);
+
+    /// <summary>
+    /// sync_file_range: gives a part of a file to the disk and waits for that, which is no sync. The kernel reports a failed write once to each descriptor, so
+    /// this opens one of its own and ignores the result. The <c>syncfs</c> that follows still gets it.
+    /// </summary>
+    public static void WriteRange(string path, long offset, long length)
+    {
+        if (OpenPath(path, OpenReadOnly) is >= 0 and var descriptor)
+        {
+            using var file = new SafeFileHandle(descriptor, ownsHandle: true);
+            _ = RangeSync(file, offset, length, WriteAndWait);
+        }
+    }
 
     /// <summary>Opens a file for direct access, bypassing the page cache; null on any failure, including a missing file.</summary>
     public static SafeFileHandle? TryOpenDirect(string path)
@@ -85,6 +99,9 @@ internal static partial class NativeDisk
 
     [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
     private static partial int FileSystemSync(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    private static partial int RangeSync(SafeFileHandle file, long offset, long length, uint flags);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int Advise(SafeFileHandle file, long offset, long length, int advice);

@@ -26,6 +26,9 @@ public sealed class RealDisk : IDisk
     /// <summary>Tracks unsynced files; null if the file system can be synced as a whole.</summary>
     private readonly WrittenFiles? _written;
 
+    /// <summary>Null unless the file system is synced as a whole.</summary>
+    private readonly WriteBack? _writeBack;
+
     /// <summary>
     /// Creates the directory if needed and locks it. Throws <see cref="DirectoryInUseException"/> if another server holds it, and <see cref="IOException"/>
     /// if it <paramref name="isShared"/> on a file system without locks that all servers see.
@@ -48,6 +51,7 @@ public sealed class RealDisk : IDisk
         CreateFolder(_root);
         _kind = FileSystemKind.Of(_root);
         _written = _kind.IsSyncedAsAWhole && !isPortable ? null : new WrittenFiles();
+        _writeBack = _written is null ? new WriteBack(NativeDisk.WriteRange, TimeProvider.System) : null;
         _lock = Lock(_root, out var hasLocks);
         try
         {
@@ -235,6 +239,7 @@ public sealed class RealDisk : IDisk
 
     public void SyncAll()
     {
+        _writeBack?.Run();
         if (_rootHandle is not null)
         {
             NativeDisk.SyncFileSystem(_rootHandle, _root);
@@ -276,7 +281,7 @@ public sealed class RealDisk : IDisk
                 NoteName(full);
             }
 
-            return new RealDiskFile(handle, full, written, owner);
+            return new RealDiskFile(handle, full, written, owner, _writeBack);
         }
         catch (DirectoryNotFoundException e) when (!create)
         {

@@ -6,7 +6,9 @@ namespace Bayou.Storage.Disk;
 /// <param name="path">The file's path, for error messages.</param>
 /// <param name="written">Tracks unsynced files, where the file system cannot be synced as a whole.</param>
 /// <param name="owner">Checked after each sync that this server still owns the directory, where locks cannot guarantee that.</param>
-internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFiles? written = null, OwnerFile? owner = null) : IDiskFile
+/// <param name="writeBack">Learns what the system's cache has of this file.</param>
+internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFiles? written = null, OwnerFile? owner = null, WriteBack? writeBack = null)
+    : IDiskFile
 {
     private static readonly Memory<byte> Zeros = BlockMemory.Allocate(1 << 20);
 
@@ -43,6 +45,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         try
         {
             RandomAccess.Write(handle, bytes, offset);
+            writeBack?.NoteWrite(path, offset, bytes.Length);
             written?.Add(this);
         }
         catch (Exception e) when (RealDisk.IsFailure(e))
@@ -55,6 +58,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
     {
         if (written is null)
         {
+            writeBack?.NoteSync(path);
             SyncData();
             owner?.Confirm();
         }

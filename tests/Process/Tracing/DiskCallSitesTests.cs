@@ -18,7 +18,7 @@ public sealed partial class DiskCallSitesTests
 {
     private const string Channel = "sites";
     private const string Note = "CREATED";
-    private const string Calls = "pwrite64,pwritev,fdatasync,fsync,syncfs,sync_file_range,msync";
+    private const string Calls = "pwrite64,pwritev,fdatasync,fsync,syncfs,msync";
 
     /// <summary>Size of a message of which five make the journal grow, and 17 fill a segment.</summary>
     private const int LargeBytes = 1_000_000;
