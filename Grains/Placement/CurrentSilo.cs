@@ -7,11 +7,11 @@ namespace Bayou.Grains.Placement;
 /// </summary>
 public sealed class CurrentSilo : IGrainFactory
 {
-    private volatile IGrainFactory? _grains;
+    private volatile RecentReferences? _references;
     private volatile IClusterMembershipService? _membership;
 
     /// <summary>Whether grains can be called.</summary>
-    public bool IsActive => _grains is not null;
+    public bool IsActive => _references is not null;
 
     /// <summary>The cluster membership as this silo knows it, available once it begins to join; null while there is no silo.</summary>
     public IClusterMembershipService? Membership
@@ -20,13 +20,15 @@ public sealed class CurrentSilo : IGrainFactory
         set => _membership = value;
     }
 
-    private IGrainFactory Grains => _grains ?? throw new SiloUnavailableException("This server is not in its cluster now.");
+    private RecentReferences References => _references ?? throw new SiloUnavailableException("This server is not in its cluster now.");
+
+    private IGrainFactory Grains => References.Grains;
 
     /// <summary>Notes that a silo has joined its cluster.</summary>
-    public void Begin(IGrainFactory grains) => _grains = grains;
+    public void Begin(IGrainFactory grains) => _references = new RecentReferences(grains);
 
     /// <summary>Notes that the silo has stopped, or was declared dead.</summary>
-    public void End() => (_grains, _membership) = (null, null);
+    public void End() => (_references, _membership) = (null, null);
 
     public T GetGrain<T>(Guid primaryKey, string? grainClassNamePrefix = null)
         where T : IGrainWithGuidKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
@@ -35,7 +37,7 @@ public sealed class CurrentSilo : IGrainFactory
         where T : IGrainWithIntegerKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
 
     public T GetGrain<T>(string primaryKey, string? grainClassNamePrefix = null)
-        where T : IGrainWithStringKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
+        where T : IGrainWithStringKey => grainClassNamePrefix is null ? References.Find<T>(primaryKey) : Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
 
     public T GetGrain<T>(Guid primaryKey, string keyExtension, string? grainClassNamePrefix = null)
         where T : IGrainWithGuidCompoundKey => Grains.GetGrain<T>(primaryKey, keyExtension, grainClassNamePrefix);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 
@@ -17,8 +16,10 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
     private const int BlockBytes = 64 * 1024;
     private const int MaxIdleCount = 256;
 
-    private readonly ConcurrentQueue<Block> _idle = new();
-    private int _idleCount;
+    private readonly Lock _gate = new();
+
+    /// <summary>The block that came back last is still in the processor's cache.</summary>
+    private readonly Stack<Block> _idle = new();
 
     public override int MaxBufferSize => BlockBytes;
 
@@ -28,22 +29,24 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(minBufferSize, BlockBytes);
-        if (!_idle.TryDequeue(out var block))
+        lock (_gate)
         {
-            return new Block(this);
+            if (_idle.TryPop(out var block))
+            {
+                block.IsRented = true;
+                return block;
+            }
         }
 
-        Interlocked.Decrement(ref _idleCount);
-        block.IsRented = true;
-        return block;
+        return new Block(this);
     }
 
     /// <summary>Leaves the idle blocks to the collector. The pool stays in use.</summary>
     public void Release()
     {
-        while (_idle.TryDequeue(out _))
+        lock (_gate)
         {
-            Interlocked.Decrement(ref _idleCount);
+            _idle.Clear();
         }
     }
 
@@ -57,13 +60,12 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
         }
 
         block.IsRented = false;
-        if (Interlocked.Increment(ref _idleCount) <= MaxIdleCount)
+        lock (_gate)
         {
-            _idle.Enqueue(block);
-        }
-        else
-        {
-            Interlocked.Decrement(ref _idleCount);
+            if (_idle.Count < MaxIdleCount)
+            {
+                _idle.Push(block);
+            }
         }
     }
 
