@@ -56,6 +56,9 @@ public interface IChannelPort
     /// <summary>Whether this process is sure to lead the channel.</summary>
     bool HoldsLease => false;
 
+    /// <summary>Whether this process has the only replica, so that a batch waits for nothing but the store. Any thread.</summary>
+    bool IsOnlyReplica => false;
+
     /// <summary>
     /// Queues a record batch under the rules of <see cref="IChannelGrain.PublishAsync"/>. Processing may wait for <see cref="Run"/>, which must be called
     /// outside any lock. If the replica leads, continuations run on its worker.

@@ -30,6 +30,14 @@ public sealed partial class ChannelPublisher(
     /// </summary>
     private const int Window = 16;
 
+    /// <summary>
+    /// The same for small batches to a channel whose only replica is here: one is being synced and one is next. Whatever else comes meanwhile would wait for
+    /// that sync anyway, and costs less in one batch. With other replicas it would lose a round trip.
+    /// </summary>
+    private const int LocalWindow = 2;
+
+    private const int SmallBatchBytes = 16 * 1024;
+
     /// <summary>A batch is closed at this size: large enough to fill a call, small enough to stay off the large object heap.</summary>
     private const int TargetBatchBytes = 64 * 1024;
 
@@ -252,7 +260,7 @@ public sealed partial class ChannelPublisher(
             return true;
         }
 
-        if (_open.Count == 0)
+        if (_open.Count == 0 || (_underWay.Count >= LocalWindow && _open.Length < SmallBatchBytes && _route.IsOnlyReplica))
         {
             return false;
         }

@@ -25,6 +25,9 @@ public sealed class ChannelRoute
         _time = time;
     }
 
+    /// <inheritdoc cref="IChannelPort.IsOnlyReplica"/>
+    public bool IsOnlyReplica => _local is { IsOnlyReplica: true };
+
     /// <summary>
     /// Sends a batch, which is answered when a quorum has it on disk. Processing may wait for <see cref="Run"/>, so this may be called under a lock. A failure
     /// is thrown when the result is awaited.

@@ -112,6 +112,8 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
 
     public void Run() => _replica.Run();
 
+    bool IChannelPort.IsOnlyReplica => _replica.IsAloneHere;
+
     /// <summary>Queues a batch, or forwards it if another silo leads the channel. If no leader is known, this replica gets one elected.</summary>
     Task<PublishResult> IChannelPort.Enqueue(BatchBytes batch) =>
         Forwarder is { } forwarder && forwarder.TryForward(this, batch, out var answer) ? answer : Enqueue(batch, isFromHere: true);

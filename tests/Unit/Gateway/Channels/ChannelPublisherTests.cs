@@ -106,6 +106,27 @@ public sealed class ChannelPublisherTests
         Assert.Equal((3, 3), (channels.Asked.Count, client.AckCount));
     }
 
+    [Theory, InlineData(true, 2, 3), InlineData(false, 5, 5)]
+    public void SmallPublishes_ShareABatchBehindTwoCalls_OnlyWhereNoOtherReplicaWaitsForThem(bool isOnlyReplica, int callsAtFirst, int callsInAll)
+    {
+        var channel = new WaitingChannel { IsOnlyReplica = isOnlyReplica };
+        var client = new StalledClient();
+        client.GoOn.Set();
+        var publisher = NewPublisher(channel, client);
+        foreach (var guid in (string[])["a", "b", "c", "d", "e"])
+        {
+            Send(publisher, guid);
+        }
+
+        Assert.Equal(callsAtFirst, channel.Calls.Count);
+        for (var i = 0; i < channel.Calls.Count; i++)
+        {
+            channel.Calls[i].SetResult(new PublishResult((ulong)i + 1, null));
+        }
+
+        Assert.Equal((callsInAll, 5), (channel.Calls.Count, client.AckCount));
+    }
+
     /// <summary>The way to these channels, and to no grains.</summary>
     internal static ChannelClient ClientOf(IChannelPorts channels, TimeProvider? time = null) =>
         new(DispatchProxy.Create<IGrainFactory, NoGrains>(), channels, time ?? TimeProvider.System, NullLogger<ChannelClient>.Instance);
@@ -160,6 +181,32 @@ public sealed class ChannelPublisherTests
 
             SecondCalled.TrySetResult();
             return Task.FromResult(new PublishResult(2, null));
+        }
+
+        public void Run()
+        {
+        }
+    }
+
+    /// <summary>A channel whose calls the test answers.</summary>
+    private sealed class WaitingChannel : IChannelPorts, IChannelPort
+    {
+        public bool IsOnlyReplica { get; init; }
+
+        public List<TaskCompletionSource<PublishResult>> Calls { get; } = [];
+
+        public IChannelPort Find(ChannelName channel) => this;
+
+        public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
+
+        public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => false;
+
+        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
+
+        public Task<PublishResult> Enqueue(BatchBytes batch)
+        {
+            Calls.Add(new());
+            return Calls[^1].Task;
         }
 
         public void Run()
