@@ -48,7 +48,7 @@ public sealed class RefusalNotes
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
 
-    internal bool HasAny => Volatile.Read(ref _refused) is not null;
+    public bool HasAny => Volatile.Read(ref _refused) is not null;
 
     /// <summary>Names the channels for which the sender holds messages back. Later runs for them are noted as refused, and not sent. Any thread.</summary>
     public void HoldBack(IPublishTarget[] channels) => _heldChannels = channels;

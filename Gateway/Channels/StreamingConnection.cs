@@ -52,6 +52,9 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Whether every publish is answered.</summary>
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
+    /// <summary>Called whenever <see cref="IsIdle"/> becomes true, on the thread that answers, which may hold <c>ChannelPublisher._answering</c>.</summary>
+    public Action? Idled { get; set; }
+
     /// <summary>Gets the refusals of a protocol that has no inbox for each ack, before they count as answered; null for any other protocol.</summary>
     public RefusalNotes? Refusals { get; set; }
 
@@ -192,6 +195,11 @@ public sealed class StreamingConnection : IOpenRequests
                     _waiting.RemoveAt(i);
                 }
             }
+        }
+
+        if (Idled is { } idled && IsIdle)
+        {
+            idled();
         }
     }
 

@@ -51,8 +51,6 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     public long PendingCount => _session?.PendingCount ?? 0;
 
-    public bool HasWork => _request is not null || HasOpenRound;
-
     ulong ISessionOwner.Version => _session?.Version ?? 0;
 
     private ClientConnection Connection => client.Connection;
@@ -76,6 +74,13 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error)
     {
         (consumed, needed, error) = (0, 0, ProtocolError.None);
+        if (TakeRoundBack() is { IsCompleted: false } earlier)
+        {
+            client.Reader.Suspend(earlier);
+            error = ProtocolError.Undecided;
+            return ParseStatus.ProtocolError;
+        }
+
         try
         {
             while (error == ProtocolError.None && input[consumed..] is { IsEmpty: false } rest)
@@ -141,25 +146,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
 
-    public async Task ContinueAsync()
-    {
-        (var request, _request, _isBusy) = (_request, null, true);
-        try
-        {
-            await FinishRoundAsync();
-            if (!Connection.IsClosed && request is not null)
-            {
-                await request();
-            }
-        }
-        catch (Exception exception)
-        {
-            Fail(exception);
-        }
-
-        Connection.Statistics.LastHeard = Moment.ReadMonotonic(Time);
-        _isBusy = false;
-    }
+    public Task? Continue() => _request is null && TryLeaveRound() ? null : ContinueAsync();
 
     public async Task EndAsync(ClosedReason reason)
     {
@@ -214,7 +201,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         // A DISCONNECT may wait behind messages that are being stored.
         if (_session is not null)
         {
-            await client.Reader.WhenIdleAsync().WaitAsync(HandOverTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WhenAnsweredAsync().WaitAsync(HandOverTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         Close(ReasonCode.SessionTakenOver);
@@ -224,6 +211,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     public void Dispose()
     {
         _timer?.Dispose();
+        _leftTimer?.Dispose();
         _session?.Dispose();
         _ended.TrySetResult();
     }
@@ -310,6 +298,42 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
             default:
                 throw MqttException.Violation("the client has sent a packet that this server takes from no client");
         }
+    }
+
+    private async Task ContinueAsync()
+    {
+        (var request, _request) = (_request, null);
+        await TakeRoundBack();
+        await WorkAsync(request);
+    }
+
+    /// <summary>Finishes the round, and then does what a packet behind it asks for. Never fails.</summary>
+    private async Task WorkAsync(Func<Task>? request)
+    {
+        _isBusy = true;
+        try
+        {
+            await FinishRoundAsync();
+            if (!Connection.IsClosed && request is not null)
+            {
+                await request();
+            }
+        }
+        catch (Exception exception)
+        {
+            Fail(exception);
+        }
+
+        Connection.Statistics.LastHeard = Moment.ReadMonotonic(Time);
+        _isBusy = false;
+    }
+
+    /// <summary>Packets may arrive while a round that was left is finished, and may leave another.</summary>
+    private async Task WhenAnsweredAsync()
+    {
+        await TakeRoundBack();
+        await client.Reader.WhenIdleAsync();
+        await TakeRoundBack();
     }
 
     private async Task EndSessionAsync(Session session, ClosedReason reason)

@@ -184,7 +184,7 @@ public sealed partial class ConnectionReader : IReadControl
     }
 
     /// <summary>Pending work of the read runs before a rate-limited message waits, so that earlier messages are acknowledged meanwhile.</summary>
-    private Task? FindSuspension() => _suspension ?? (Sequel is { HasWork: true } sequel ? sequel.ContinueAsync() : _isPostponed ? _admission : null);
+    private Task? FindSuspension() => _suspension ?? Sequel?.Continue() ?? (_isPostponed ? _admission : null);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool Admits(UserSeat seat, int bytes)
@@ -319,8 +319,6 @@ public sealed partial class ConnectionReader : IReadControl
 /// <summary>Asynchronous work that remains after a read is parsed. Nothing more is read until it is done, so it may use the dispatcher.</summary>
 internal interface IReadSequel
 {
-    bool HasWork { get; }
-
-    /// <summary>Does the work. Never fails.</summary>
-    Task ContinueAsync();
+    /// <summary>Begins the work; null if there is none to wait for. The task never fails.</summary>
+    Task? Continue();
 }
