@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Sessions;
@@ -146,7 +147,11 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
 
-    public Task? Continue() => _request is null && TryLeaveRound() ? null : ContinueAsync();
+    public bool TryContinue([NotNullWhen(true)] out Task? work)
+    {
+        work = _request is null && TryLeaveRound() ? null : ContinueAsync();
+        return work is not null;
+    }
 
     public async Task EndAsync(ClosedReason reason)
     {

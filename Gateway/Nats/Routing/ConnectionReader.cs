@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -184,7 +185,7 @@ public sealed partial class ConnectionReader : IReadControl
     }
 
     /// <summary>Pending work of the read runs before a rate-limited message waits, so that earlier messages are acknowledged meanwhile.</summary>
-    private Task? FindSuspension() => _suspension ?? Sequel?.Continue() ?? (_isPostponed ? _admission : null);
+    private Task? FindSuspension() => _suspension ?? (Sequel is { } sequel && sequel.TryContinue(out var work) ? work : _isPostponed ? _admission : null);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool Admits(UserSeat seat, int bytes)
@@ -319,6 +320,6 @@ public sealed partial class ConnectionReader : IReadControl
 /// <summary>Asynchronous work that remains after a read is parsed. Nothing more is read until it is done, so it may use the dispatcher.</summary>
 internal interface IReadSequel
 {
-    /// <summary>Begins the work; null if there is none to wait for. The task never fails.</summary>
-    Task? Continue();
+    /// <summary>Begins the work; false if there is none to wait for. The task never fails.</summary>
+    bool TryContinue([NotNullWhen(true)] out Task? work);
 }
