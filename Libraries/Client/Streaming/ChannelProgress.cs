@@ -6,7 +6,8 @@ namespace Bayou.Client.Streaming;
 /// How far a subscription has come in one channel. The last sequence does not tell: earlier messages may have been lost with a connection, this member's or
 /// another's. The server sends those again after the ack wait, so a position counts as settled once that much time has passed without a break.
 /// </summary>
-internal sealed class ChannelProgress
+/// <param name="beginsAfterBreak">Whether the first message comes after a break, and so may not be the first that was sent.</param>
+internal sealed class ChannelProgress(bool beginsAfterBreak)
 {
     private ulong _last;
     private ulong _settling;
@@ -35,7 +36,7 @@ internal sealed class ChannelProgress
             return false;
         }
 
-        if (_last > 0 && message.Sequence > _last + 1)
+        if ((_last > 0 || beginsAfterBreak) && message.Sequence > _last + 1)
         {
             _gapFloor = Received;
             _lastGap = message.Sequence;

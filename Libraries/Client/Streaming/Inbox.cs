@@ -23,7 +23,9 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvi
     private readonly HashSet<(string Channel, ulong Sequence)> _unread = [];
     private readonly Lock _gate = new();
     private readonly long _begun = time.GetTimestamp();
+    private readonly string _firstLink = bus.Link;
     private long _unbrokenSince = time.GetTimestamp();
+    private volatile bool _wasBroken;
 
     public SubscriptionRequest Request => request;
 
@@ -79,6 +81,7 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvi
     {
         if (!isUnbroken || !IsSubscribed)
         {
+            _wasBroken = true;
             _unbrokenSince = time.GetTimestamp();
         }
         else if (time.GetElapsedTime(_unbrokenSince).TotalSeconds > request.AckWaitSeconds + 1.0)
@@ -114,7 +117,10 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request, TimeProvi
                 _progress.Clear();
             }
 
-            var isNew = (CollectionsMarshal.GetValueRefOrAddDefault(_progress, message.Subject, out _) ??= new()).Take(message);
+            // A message may come over a new connection before a check has noticed the break.
+            ref var progress = ref CollectionsMarshal.GetValueRefOrAddDefault(_progress, message.Subject, out _);
+            progress ??= new(beginsAfterBreak: _wasBroken || bus.Link != _firstLink);
+            var isNew = progress.Take(message);
             if (_unread.Add((message.Subject, message.Sequence)))
             {
                 _messages.Writer.TryWrite((message, isNew));

@@ -24,9 +24,7 @@ internal sealed class StreamingSession : IAsyncDisposable
     private readonly Registration _registration;
     private readonly PublishWindow _publishes;
     private readonly List<Inbox> _inboxes = [];
-
-    /// <summary>Subscriptions that the server may have although the program does not: the answer to their request was lost, or their close was.</summary>
-    private readonly List<Inbox> _strays = [];
+    private readonly List<Stray> _strays = [];
 
     /// <summary>Held during every operation that changes the server's state of this client.</summary>
     private readonly SemaphoreSlim _turn = new(1);
@@ -123,7 +121,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         {
             if (_inboxes.Remove(inbox))
             {
-                _strays.Add(inbox);
+                _strays.Add(new Stray(inbox, _time));
             }
 
             _turn.Release();
@@ -213,12 +211,19 @@ internal sealed class StreamingSession : IAsyncDisposable
                 case RegistrationState.Replaced:
                     throw new ChannelException($"Another client has connected as {ClientId}.");
                 case RegistrationState.Forgotten:
+                    if (_registration.IsOpen)
+                    {
+                        // They have ended with the session. Later ones may belong to a new session whose answer was lost.
+                        _strays.Clear();
+                    }
+
                     _inboxes.ForEach(static inbox => inbox.IsSubscribed = false);
                     _publishes.Hold();
                     await _registration.OpenAsync(cancellation);
                     _publishes.Repeat(withRefused: true);
                     break;
                 case RegistrationState.Returned:
+                    _strays.ForEach(static stray => stray.Hurry());
                     _publishes.Repeat(withRefused: false);
                     break;
                 default:
@@ -232,9 +237,12 @@ internal sealed class StreamingSession : IAsyncDisposable
             }
 
             await _publishes.SendHeldAsync(cancellation);
-            foreach (var stray in _strays.Except(_inboxes).ToList())
+            foreach (var stray in _strays.FindAll(stray => !_inboxes.Contains(stray.Inbox)))
             {
-                isAligned &= await TryAsync(() => CloseStrayAsync(stray, cancellation));
+                if (await stray.PursueAsync(() => TryAsync(() => CloseStrayAsync(stray, _closing.Token))))
+                {
+                    _strays.Remove(stray);
+                }
             }
 
             return isAligned;
@@ -283,7 +291,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         try
         {
             var response = await AskAsync(_registration.Subjects.SubRequests, PrepareAsync, cancellation);
-            _strays.Remove(inbox);
+            _strays.RemoveAll(stray => stray.Inbox == inbox);
             if (response.Error.Length > 0)
             {
                 return response.Error;
@@ -308,23 +316,21 @@ internal sealed class StreamingSession : IAsyncDisposable
                 return request();
             }
 
-            foreach (var stray in _strays.FindAll(stray => stray.Request.Subject == inbox.Request.Subject))
+            foreach (var stray in _strays.FindAll(stray => stray.Inbox.Request.Subject == inbox.Request.Subject))
             {
                 await CloseStrayAsync(stray, cancellation);
+                _strays.Remove(stray);
             }
 
-            _strays.Add(inbox);
+            _strays.Add(new Stray(inbox, _time));
             isSent = true;
             return request();
         }
     }
 
     /// <summary>Any refusal means that the server has no such subscription.</summary>
-    private async Task CloseStrayAsync(Inbox stray, CancellationToken cancellation)
-    {
-        await AskAsync(_registration.Subjects.SubCloseRequests, CloseOf(stray), cancellation);
-        _strays.Remove(stray);
-    }
+    private Task<SubscriptionResponse> CloseStrayAsync(Stray stray, CancellationToken cancellation) =>
+        AskAsync(_registration.Subjects.SubCloseRequests, CloseOf(stray.Inbox), cancellation);
 
     /// <summary>Names the subscription by the inbox of its messages, since its ack inbox may be unknown.</summary>
     private UnsubscribeRequest CloseOf(Inbox inbox) => new() { ClientId = ClientId, Subject = inbox.Request.Subject, Inbox = inbox.Request.Inbox };

@@ -45,8 +45,14 @@ internal sealed class StreamingServerDouble : INatsBus
     /// <summary>The inboxes of the subscriptions that exist. A request is carried out even if its answer is an error.</summary>
     public List<string> Members { get; } = [];
 
-    /// <summary>A channel whose requests to subscribe get no answer.</summary>
+    /// <summary>A channel whose requests to subscribe and to close get no answer.</summary>
     public string? SilentChannel { get; set; }
+
+    /// <summary>The requests to close that were about <see cref="SilentChannel"/>.</summary>
+    public int SilentCloses { get; private set; }
+
+    /// <summary>Whether those wait until they are cancelled, instead of timing out at once.</summary>
+    public bool ClosesHang { get; set; }
 
     public int MaxPayload { get; set; } = int.MaxValue;
 
@@ -90,6 +96,12 @@ internal sealed class StreamingServerDouble : INatsBus
         if (subject == "sub" && SubscriptionRequest.Parser.ParseFrom(payload.Span).Subject == SilentChannel)
         {
             return Task.FromException<byte[]?>(new TimeoutException());
+        }
+
+        if (subject == "subclose" && UnsubscribeRequest.Parser.ParseFrom(payload.Span).Subject == SilentChannel)
+        {
+            SilentCloses++;
+            return ClosesHang ? new TaskCompletionSource<byte[]?>().Task.WaitAsync(cancellation) : Task.FromException<byte[]?>(new TimeoutException());
         }
 
         var answer = IsAway ? null : Answer(subject, payload.Span)?.ToByteArray();

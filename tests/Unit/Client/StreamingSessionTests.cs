@@ -183,6 +183,77 @@ public sealed class StreamingSessionTests : IAsyncDisposable
         Assert.Equal((3, 8UL), (renewed.StartPosition, renewed.StartSequence));
     }
 
+    /// <summary>Message 10 was lost with the connection, and would have come again after an ack wait.</summary>
+    [Theory]
+    [InlineData(false, 2, 0UL)]
+    [InlineData(true, 3, 12UL)]
+    public async Task ForgottenSubscription_GetsWhatWasLostBeforeItsFirstMessage(bool hasSettled, int position, ulong sequence)
+    {
+        await _session.OpenAsync(Cancellation);
+        await SubscribeAsync();
+        _server.Reconnect();
+        _server.Deliver(11);
+        if (hasSettled)
+        {
+            await _session.CheckAsync(Cancellation);
+            await PassAckWaitsAsync();
+        }
+
+        var renewed = await ForgetAsync();
+        Assert.Equal((position, sequence), (renewed.StartPosition, renewed.StartSequence));
+    }
+
+    /// <summary>The connection has lasted, but the way from its server to the channel has not.</summary>
+    [Fact]
+    public async Task ForgottenSubscription_GetsWhatWasLostWhileTheServerWasAway()
+    {
+        await _session.OpenAsync(Cancellation);
+        await SubscribeAsync();
+        _server.IsAway = true;
+        await _session.CheckAsync(Cancellation);
+        _server.IsAway = false;
+        _server.Deliver(11);
+
+        Assert.Equal(2, (await ForgetAsync()).StartPosition);
+    }
+
+    [Fact]
+    public async Task CloseThatIsNeverAnswered_HoldsUpNothing()
+    {
+        await FailToSubscribeAsync();
+        _server.ClosesHang = true;
+
+        var check = _session.CheckAsync(Cancellation);
+        Assert.True(check.IsCompleted);
+        Assert.True(await check);
+        _server.SubscribeErrors.Enqueue("stan: unknown clientID");
+        _time.Advance(TimeSpan.FromHours(1));
+        await SubscribeAsync();
+        Assert.Equal(1, _server.SilentCloses);
+    }
+
+    [Fact]
+    public async Task CloseThatIsNeverAnswered_IsRepeatedEverMoreRarely()
+    {
+        await FailToSubscribeAsync();
+        for (var second = 0; second < 60; second++)
+        {
+            await _session.CheckAsync(Cancellation);
+            _time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.InRange(_server.SilentCloses, 3, 8);
+    }
+
+    [Fact]
+    public async Task ServerThatForgotTheClient_IsAskedToCloseNothing()
+    {
+        await FailToSubscribeAsync();
+        await SubscribeAsync();
+        await ForgetAsync();
+        Assert.Equal(0, _server.SilentCloses);
+    }
+
     /// <summary>A server without a disk numbers its messages from 1 again.</summary>
     [Fact]
     public async Task ForgottenWildcardSubscription_PassesOverWhatItHasHad()
@@ -434,6 +505,14 @@ public sealed class StreamingSessionTests : IAsyncDisposable
         _server.Reconnect();
         await _session.CheckAsync(Cancellation);
         return _server.Subscriptions.Last();
+    }
+
+    /// <summary>Opens the session, and asks for a channel that no partition owns.</summary>
+    private async Task FailToSubscribeAsync()
+    {
+        await _session.OpenAsync(Cancellation);
+        _server.SilentChannel = "nowhere";
+        await Assert.ThrowsAsync<TimeoutException>(() => SubscribeAsync(channel: "nowhere"));
     }
 
     private async Task PassAckWaitsAsync()
