@@ -14,6 +14,9 @@ namespace Bayou.Grains.Sessions;
 /// </summary>
 public sealed partial class ClientGrain
 {
+    /// <summary>Silos that know this format level sweep leftovers. It need not be in force.</summary>
+    private const int SweepingLevel = 5;
+
     /// <summary>The leftovers whose channels have heard of the end. Kept apart, since the state must not change while it is written.</summary>
     private readonly HashSet<(string Channel, ulong Epoch)> _swept = [];
 
@@ -24,6 +27,8 @@ public sealed partial class ClientGrain
 
     /// <summary>The same for a connect, which has waited for the old client and the gateways already.</summary>
     private TimeSpan TakeoverPatience => CallTimes.Of(time).StepTimeout * 0.25;
+
+    private bool AllSilosSweep => host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys) >= SweepingLevel;
 
     /// <summary>Replaces the open session by its leftovers. If that fails, the session is as it was.</summary>
     private async Task StoreEndAsync(List<string> subscribed)
@@ -68,6 +73,10 @@ public sealed partial class ClientGrain
             _swept.Add((channel, epoch));
         }
     }
+
+    /// <summary>Precedes a new subscription, which must not meet a member of an earlier session in its queue group.</summary>
+    private Task TellEarlierEndAsync(string channel) =>
+        State.Leftovers.TryGetValue(channel, out var earlier) ? LeaderCalls.RetryAsync(time, () => TellEndAsync(channel, earlier)) : Task.CompletedTask;
 
     private async Task TryTellAsync(string channel, Task telling)
     {

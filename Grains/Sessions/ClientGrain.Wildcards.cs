@@ -223,6 +223,7 @@ public sealed partial class ClientGrain
     /// <summary>Subscribes on one channel; null, or the channel's refusal.</summary>
     private async Task<string?> JoinAsync(SubscribeRequest request, string channel)
     {
+        await TellEarlierEndAsync(channel);
         var member = await channels.SubscribeAsync(channel, request);
         if (member.Error is null)
         {

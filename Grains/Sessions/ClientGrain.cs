@@ -180,12 +180,7 @@ public sealed partial class ClientGrain(
 
     public async Task<bool> AddChannelAsync(SessionEpoch epoch, ChannelName channel)
     {
-        // The new subscription must not meet a member of an earlier session in its queue group.
-        if (State.Leftovers.TryGetValue(channel.Value, out var earlier))
-        {
-            await LeaderCalls.RetryAsync(time, () => TellEndAsync(channel.Value, earlier));
-        }
-
+        await TellEarlierEndAsync(channel.Value);
         await _changing.WaitAsync();
         try
         {
@@ -356,6 +351,14 @@ public sealed partial class ClientGrain(
         {
             await gateways.EndSessionAsync(ended);
             var subscribed = (await ListChannelsAsync()).ToList();
+            if (!AllSilosSweep)
+            {
+                // The next activation may be on a silo that drops leftovers, so the session stays stored until every channel has heard.
+                await Task.WhenAll(subscribed.Select(channel =>
+                    LeaderCalls.RetryAsync(time, () => grains.GetChannel(channel).EndSessionAsync(Id, ended.Session))));
+                subscribed.Clear();
+            }
+
             await Task.WhenAll(
                 StoreEndAsync(subscribed),
                 ended.ConnId.IsNone ? Task.CompletedTask : grains.GetGrain<IConnIdGrain>(ended.ConnId.Hex).ClearAsync());
