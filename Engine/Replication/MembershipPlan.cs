@@ -101,7 +101,7 @@ internal sealed record WantedMembers(IReadOnlyList<ulong> Voters, IReadOnlyColle
     /// <summary>Former members; the metadata waits for a report that the group has removed them.</summary>
     public IReadOnlyList<ulong> Leaving { get; init; } = [];
 
-    /// <summary>Members that the metadata has let go of. One that still votes was on a lost silo that an operator has removed.</summary>
+    /// <summary>Members that the metadata has let go of. In an undamaged log, one that still votes was on a lost silo that an operator has removed.</summary>
     public IReadOnlyList<ulong> Former { get; init; } = [];
 
     /// <summary>Whether the first silo was replaced by the second one, which is gone too.</summary>

@@ -96,14 +96,24 @@ public sealed partial class ClusterAdministration(
         var moves = PlacementDifference.Between(known.Metadata, after);
         if (!dryRun && result.Error is null)
         {
-            await host.Metadata.MoveAsync(change.Moves);
-            result = await host.Metadata.ChangeSiloAsync(command);
-
-            // Wait until the change is applied here, so that the next request to this silo sees it.
-            await host.Metadata.PassBarrierAsync();
-            if (result.Error is null)
+            var moved = change.Moves.Count == 0 ? "" : $" Replicas may be moving off {node} already.";
+            try
             {
+                await host.Metadata.MoveAsync(change.Moves);
+                result = await host.Metadata.ChangeSiloAsync(command);
+
+                // Wait until the change is applied here, so that the next request to this silo sees it.
+                await host.Metadata.PassBarrierAsync();
+                if (result.Error is { } refusal)
+                {
+                    return new AdminResult { Outcome = AdminOutcome.Refused, Message = refusal + moved };
+                }
+
                 await change.Finish();
+            }
+            catch (ReplicaUnavailableException exception)
+            {
+                return Unavailable($"The change may have been made in part or in full: repeat the command.{moved}", exception);
             }
         }
 
@@ -140,11 +150,18 @@ public sealed partial class ClusterAdministration(
         }
         catch (ReplicaUnavailableException exception)
         {
-            var advice = host.AbsentPeers is [_, ..] absent
-                ? $" If this lasts, start {string.Join(", ", absent)}. If that is lost for good, \"bayou recover\" makes a server a cluster of its own."
-                : "";
-            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"Nothing can be changed now. {exception.Message}{advice}" };
+            return Unavailable("Nothing can be changed now.", exception);
         }
+    }
+
+    /// <summary>A recovery drops streams, so it is no advice while a majority lives. If damage keeps that from electing, the damaged server logs it.</summary>
+    private AdminResult Unavailable(string outcome, ReplicaUnavailableException exception)
+    {
+        var absent = string.Join(", ", host.AbsentPeers);
+        var advice = absent.Length == 0 ? ""
+            : host.ReachesMajority ? $" If this lasts, start {absent}, and see the logs of the other servers."
+            : $" If this lasts, start {absent}. If that is lost for good, \"bayou recover\" makes a server a cluster of its own.";
+        return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"{outcome} {exception.Message}{advice}" };
     }
 
     private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync(bool withDisks)

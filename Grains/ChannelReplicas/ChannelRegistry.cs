@@ -231,8 +231,8 @@ internal sealed class ChannelRegistry(
 
             if (isNews && known?.On(own) != placement.On(own))
             {
-                var isRenewed = placement.On(own) is { } id && metadata.IsRenewed(placement.Group, id);
-                workerOf(placement.Group).Post(new WorkerAction(worker => Renew(worker, channel, placement, placement.On(own), isRenewed), mayBlock: true));
+                var hasReturned = placement.On(own) is { } id && metadata.HasReturned(placement.Group, id);
+                workerOf(placement.Group).Post(new WorkerAction(worker => Renew(worker, channel, placement, placement.On(own), hasReturned), mayBlock: true));
             }
 
             if (isNews)
@@ -255,7 +255,7 @@ internal sealed class ChannelRegistry(
     }
 
     /// <summary>On the group's worker: releases this silo's current replica, if any, and opens the wanted one, if any.</summary>
-    private void Renew(ReplicaWorker worker, ChannelName name, ChannelPlacement placement, ReplicaId? wanted, bool isRenewed)
+    private void Renew(ReplicaWorker worker, ChannelName name, ChannelPlacement placement, ReplicaId? wanted, bool hasReturned)
     {
         if (wanted is not { } id)
         {
@@ -264,7 +264,7 @@ internal sealed class ChannelRegistry(
         }
 
         var recovered = unclaimed.Claim(placement.Group);
-        var hasDiverged = isRenewed || Find(placement.Group) is { Replica.IsRetired: true };
+        var hasDiverged = Find(placement.Group) is { Replica.IsRetired: true };
         var existing = Take(worker, name, placement.Group);
         var held = existing?.Id ?? IdOf(recovered);
 
@@ -277,9 +277,9 @@ internal sealed class ChannelRegistry(
 
         if (held is { } former && former != id)
         {
-            // Data written under another replica id must not be reused. They are kept unless the group has let go of that replica, and so has them all.
+            // Data written under another replica id must not be reused. They are kept unless the group is known to have let go of that replica.
             // Only a file store has replicas on other silos.
-            services.Store.Files!.Quarantine(placement.Group, keepsFiles: hasDiverged || former.Silo != id.Silo);
+            services.Store.Files!.Quarantine(placement.Group, keepsFiles: hasDiverged || !hasReturned || former.Next() != id);
             services.Observer.OnRenewed(placement.Group, id);
             recovered = null;
             if (existing is not null)

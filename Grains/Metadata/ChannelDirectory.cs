@@ -19,7 +19,7 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
     private readonly Dictionary<string, string> _namesByFoldedName = new(new FoldedNames());
     private readonly Dictionary<GroupId, string> _namesByGroup = [];
     private readonly SiloLoads _loads = new();
-    private readonly HashSet<(GroupId Group, ReplicaId Replica)> _renewed = [];
+    private readonly HashSet<(GroupId Group, ReplicaId Replica)> _returned = [];
 
     /// <summary>The subjects of channels that are streams.</summary>
     private readonly StreamSubjects _subjects = new();
@@ -190,7 +190,6 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         }
 
         var next = replica.Next();
-        _renewed.Add((group, next));
         Put(_namesByGroup[group], placement with
         {
             Replicas = [.. placement.Replicas.Select(id => id == replica.Value ? next.Value : id)],
@@ -198,8 +197,8 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         return next;
     }
 
-    /// <summary>Whether <see cref="Renew"/> has given out this id since the start of the process.</summary>
-    public bool IsRenewed(GroupId group, ReplicaId replica) => _renewed.Contains((group, replica));
+    /// <summary>Whether this id is known to follow one that its group had let go of. A snapshot does not tell.</summary>
+    public bool HasReturned(GroupId group, ReplicaId replica) => _returned.Contains((group, replica));
 
     public void Save(MetadataState state)
     {
@@ -332,6 +331,10 @@ internal sealed partial class ChannelDirectory(Func<SiloNumber, IEnumerable<stri
         if (_channels.TryGetValue(name, out var before))
         {
             Forget(name, before);
+            foreach (var next in before.Former.Select(static former => new ReplicaId(former).Next()).Where(next => placement.Replicas.Contains(next.Value)))
+            {
+                _returned.Add((placement.Group, next));
+            }
         }
 
         _channels[name] = placement;

@@ -241,8 +241,8 @@ public sealed class MetadataStateMachine
         return stream.Replicas > (placement?.Wanted ?? 0) && byIsBarred.Contains(true) && byIsBarred[false].Count() < stream.Replicas;
     }
 
-    /// <inheritdoc cref="ChannelDirectory.IsRenewed"/>
-    internal bool IsRenewed(GroupId group, ReplicaId replica) => _channels.IsRenewed(group, replica);
+    /// <inheritdoc cref="ChannelDirectory.HasReturned"/>
+    internal bool HasReturned(GroupId group, ReplicaId replica) => _channels.HasReturned(group, replica);
 
     /// <summary>The silos and the channels as they are now, for a reader on another thread; without the rows of grain state.</summary>
     internal MetadataStateMachine Copy()

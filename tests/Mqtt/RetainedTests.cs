@@ -74,4 +74,34 @@ public sealed class RetainedTests(SharedServer server)
         await device.PublishAsync($"{_name}/last", "last");
         Assert.Equal("last", await third.TakeAsync());
     }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_later_value_that_max_waiting_has_dropped_comes_as_a_retained_message()
+    {
+        await using var small = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting(5) with { Properties = [0x11, .. Four(3600), 0x21, .. Two(1)] };
+        using var device = await ConnectAsync(await small.GetPortAsync());
+        await device.PublishAsync("a/sent", "sent", retain: true);
+        await device.PublishAsync("a/replaced", "old", retain: true);
+        using var first = await ConnectAsync(small.Port, hello);
+        await first.SubscribeAsync("a/+", 1);
+        Assert.Equal("sent", (await first.ReceiveAsync()).Payload);
+        await first.DisconnectAsync();
+        await device.PublishAsync("a/replaced", "new", retain: true);
+        await device.PublishAsync("a/end", "end", qos: 0, retain: true);
+        for (var number = 0; number < 11; number++)
+        {
+            await device.PublishAsync("a/other", "other");
+        }
+
+        await (await small.GetAsync()).WaitForLogAsync("dropped the oldest");
+        using var second = await ConnectAsync(small.Port, hello);
+        var payloads = new List<string>();
+        while (await second.TakeAsync() is not "end" and var payload)
+        {
+            payloads.Add(payload);
+        }
+
+        Assert.Contains("new", payloads);
+    }
 }

@@ -27,6 +27,9 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
 
     private int _ticks;
 
+    /// <summary>Whether this damaged replica has waited for a member that the current metadata still counted on.</summary>
+    private bool _hasMissedMember;
+
     /// <summary>The members that the operator was last told of.</summary>
     private List<ulong>? _reported;
 
@@ -60,7 +63,8 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
         _rounds++;
         var (others, isGivenUp) = OtherVoters(node);
         others.ForEach(voter => Ask(node, new ReplicaId(voter)));
-        if (others.Count == 0 && isGivenUp)
+        _hasMissedMember |= services.SettingsKnown.Task.IsCompleted && replica.WantedMembers() is { } wanted && !others.TrueForAll(wanted.IsFormer);
+        if (others.Count == 0 && MayGoOnAlone(node, isGivenUp))
         {
             TryLift(node);
         }
@@ -95,7 +99,7 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
     private void TryLift(RaftNode node)
     {
         var (others, isGivenUp) = OtherVoters(node);
-        if ((others.Count == 0 && !isGivenUp) || !others.TrueForAll(_answers.ContainsKey))
+        if ((others.Count == 0 && !MayGoOnAlone(node, isGivenUp)) || !others.TrueForAll(_answers.ContainsKey))
         {
             return;
         }
@@ -123,6 +127,12 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
             replica.MajorityLost(replica, true);
         }
     }
+
+    /// <summary>
+    /// Damage can undo the changes of membership by which a voter has left in order, and the metadata do not tell such a voter from a lost one. Only a removal
+    /// that this replica has waited for has warned the operator. And a replica that is no voter would be deleted, as if no copy were left.
+    /// </summary>
+    private bool MayGoOnAlone(RaftNode node, bool isGivenUp) => isGivenUp && _hasMissedMember && node.ConfState.Voters.Contains(node.Id);
 
     /// <summary>Reports the members that stand in the way of an election: those that do not answer, else those that are ahead and cannot lead.</summary>
     private void Report(RaftNode node, List<ulong> others)

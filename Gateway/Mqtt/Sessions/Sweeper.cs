@@ -387,7 +387,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var dropped = count - max + (max / 10);
         position = await SkipAsync(entry, position, dropped);
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
-        if (await AbandonAsync(entry.Session, record with { Position = position, Sent = [.. sent] }))
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent] }))
         {
             stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
             LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
@@ -420,7 +420,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         {
             var last = await SkipAsync(entry, from, passed - max);
             var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
-            if (!await AbandonAsync(entry.Session, record with { Sent = [.. sent] }))
+            if (!await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
             {
                 return false;
             }

@@ -85,6 +85,10 @@ internal sealed record SessionRecord
         Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0, RetainedUntil = null }),
     };
 
+    /// <summary>The session once messages of the log were dropped for it. Unfinished retained reads can no longer leave later values to the log.</summary>
+    public SessionRecord AfterDrop() =>
+        this with { Subscriptions = Array.ConvertAll(Subscriptions, static one => one.RetainedUntil is null ? one : one with { RetainedUntil = null }) };
+
     /// <summary>The session once its connection has ended.</summary>
     public SessionRecord Leave(long now) => Expiry == 0
         ? new SessionRecord { ClientId = ClientId, Will = Will, Epoch = Epoch }

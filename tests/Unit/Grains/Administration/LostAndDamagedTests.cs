@@ -44,18 +44,43 @@ public sealed class LostAndDamagedTests
     [Fact]
     public async Task OnlyReplicaThatIsLeft_GoesOn_IfNoServerCanTakeAnother()
     {
-        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: static name => name == "s2" ? [] : ["ssd"]);
-        await cluster.RaiseAsync(FormatLevels.Placement);
-        await MemoryCluster.InsistAsync(async () =>
-        {
-            await Task.WhenAll(cluster.Servers.Select(static server => server.Host.TellTagsAsync()));
-            return (await cluster.Servers.First().Host.CreateStreamAsync(ClusterOperator.Settings("S", 2) with { Tags = ["ssd"] })).Error is null;
-        });
+        await using var cluster = await StartWithTagsAsync(replicas: 2);
         var (holders, last) = await LoseAsync(cluster, "H");
         await RestartAsync(cluster, holders[1..]);
 
         await cluster.RemoveAsync(holders[0], at: "s2");
         Assert.True(await cluster.StoreAsync("S") > last);
+    }
+
+    /// <summary>The damage makes a server that has left in order a voter again. Nobody has agreed to a loss.</summary>
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public async Task OnlyReplica_ThatForgetsAnOrderlyRemoval_WaitsForTheOperator(int replicas, int lostChanges)
+    {
+        await using var cluster = await StartWithTagsAsync(replicas);
+        var leaver = (await cluster.PlaceAsync("S", replicas))[0];
+        var (heir, silo) = (cluster.Named(leaver == "s0" ? "s1" : "s0"), cluster.Named(leaver).Host.Life.Silo);
+        var group = heir.PlacementOf("S")!.Group;
+        await cluster.StoreAsync("S");
+        Assert.Equal(AdminOutcome.Done, (await cluster.RemoveAsync(leaver, at: "s2")).Outcome);
+        await MemoryCluster.InsistAsync(() => heir.Host.Metadata.QueryAsync(machine => machine.Vacated.Contains(silo)));
+        await cluster.EndAsync(isKilled: false, cluster.Named(leaver));
+        await MemoryCluster.UntilAsync(() => heir.Host.Services.Peers.Current.IsGone(silo));
+        await cluster.StoreAsync("S");
+        await cluster.EndAsync(isKilled: true, heir);
+        cluster.HasDamage = true;
+        cluster.LoseChanges(heir.Name, group, lostChanges);
+        await cluster.RestoreAsync(heir.Name);
+
+        await cluster.WarnsAsync("cop", "of stream S");
+        Assert.StartsWith(
+            "The only copy of stream S is damaged",
+            Assert.Single(cluster.Warnings, static warning => warning.Contains("of stream S", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
+        var channel = cluster.Named(heir.Name)["S"];
+        Assert.Equal((group, false, true), (channel.Group, channel.IsLeading, channel.LastSequence > 0));
     }
 
     /// <param name="isReplaced">Whether an empty server has taken the place of the lost one. If not, its removal has begun without a warning.</param>
@@ -92,8 +117,17 @@ public sealed class LostAndDamagedTests
         await cluster.WarnsAsync("metadata", "s0", "bayou recover");
         var refusal = await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true);
         Assert.Equal(AdminOutcome.Unavailable, refusal.Outcome);
-        Assert.Contains("bayou recover", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("start s0, and see the logs", refusal.Message, StringComparison.Ordinal);
         await Task.WhenAll(starting, cluster.RestoreAsync("s0"));
+    }
+
+    [Fact]
+    public async Task MetadataWithoutALiveMajority_AreAnsweredWithTheAdviceToRecover()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.EndAsync(isKilled: false, cluster.Named("s0"), cluster.Named("s1"));
+        await MemoryCluster.UntilAsync(() => cluster.Named("s2").Host is { AbsentPeers.Count: 2, Metadata.IsLeading: false });
+        Assert.Contains("bayou recover", (await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,6 +142,19 @@ public sealed class LostAndDamagedTests
 
         Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[1])).Warnings[0], StringComparison.Ordinal);
         await cluster.WarnsAsync("The only copy of stream S is damaged");
+    }
+
+    /// <summary>Starts three servers with a stream that may not be on the last one.</summary>
+    private static async Task<MemoryCluster> StartWithTagsAsync(int replicas)
+    {
+        var cluster = await MemoryCluster.StartAsync(3, tagsOf: static name => name == "s2" ? [] : ["ssd"]);
+        await cluster.RaiseAsync(FormatLevels.Placement);
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            await Task.WhenAll(cluster.Servers.Select(static server => server.Host.TellTagsAsync()));
+            return (await cluster.Servers.First().Host.CreateStreamAsync(ClusterOperator.Settings("S", replicas) with { Tags = ["ssd"] })).Error is null;
+        });
+        return cluster;
     }
 
     private static Task RestartAsync(MemoryCluster cluster, List<string> names) => Task.WhenAll(names.Select(cluster.RestoreAsync));

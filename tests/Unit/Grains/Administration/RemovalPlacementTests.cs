@@ -34,6 +34,26 @@ public sealed class RemovalPlacementTests
     }
 
     [Fact]
+    public async Task RemovalThatFailsAfterItsMoves_SaysSo_AndAdvisesNoRecovery()
+    {
+        await using var cluster = await StartAsync(size: 4, "region:", static name => $"region:{name}");
+        var holder = Assert.Single(await cluster.PlaceAsync("S", replicas: 1));
+        var others = cluster.Servers.Where(server => server.Name != holder).OrderBy(static server => server.Name, StringComparer.Ordinal).ToList();
+        await cluster.EndAsync(isKilled: false, others[^1]);
+        await MemoryCluster.InsistAsync(async () => others[0].Host.AbsentPeers.Count == 1
+            && (await cluster.AdministrationAt(others[0].Name).RemoveAsync(holder, dryRun: true)).Outcome == AdminOutcome.Done);
+
+        // The removal names the zones, and its moves do not.
+        cluster.LostBytes = "region:"u8.ToArray();
+        var result = await cluster.AdministrationAt(others[0].Name).RemoveAsync(holder, dryRun: false);
+        cluster.LostBytes = null;
+        Assert.Equal(AdminOutcome.Unavailable, result.Outcome);
+        Assert.Multiple(
+            () => Assert.DoesNotContain("bayou recover", result.Message, StringComparison.Ordinal),
+            () => Assert.Contains($"may be moving off {holder} already", result.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task DryRun_ShowsTheRemovalOfASecondLostServer()
     {
         await using var cluster = await MemoryCluster.StartAsync(5);

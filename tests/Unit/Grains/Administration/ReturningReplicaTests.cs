@@ -29,13 +29,22 @@ public sealed class ReturningReplicaTests
         Assert.All(cluster.Servers, server => Assert.Empty(cluster.DiskOf(server.Name).List("quarantine")));
     }
 
-    [Fact]
-    public async Task ReplicaThatStartsOver_KeepsItsFilesInQuarantine()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ReplicaThatStartsOver_KeepsItsFilesInQuarantine(bool learnsBySnapshot)
     {
         await using var cluster = await StartAsync();
         var replica = cluster.Named("s2")["S"].Replica;
         await cluster.EndAsync(isKilled: false, cluster.Named("s2"));
         await MemoryCluster.InsistAsync(async () => (await cluster.Named("s0").Host.Metadata.RenewReplicaAsync(replica.Group, replica.Id)).Error is null);
+        if (learnsBySnapshot)
+        {
+            // Their last checkpoints take the renewal out of the log.
+            await MemoryCluster.UntilAsync(() => cluster.Servers.All(server => server.PlacementOf("S")!.Replicas.Contains(replica.Id.Next().Value)));
+            await cluster.EndAsync(isKilled: false, cluster.Servers);
+        }
+
         await cluster.RestoreAsync();
         await MemoryCluster.UntilAsync(() => cluster.Named("s2")["S"]?.Replica.Id == replica.Id.Next());
         Assert.Single(cluster.DiskOf("s2").List("quarantine"));

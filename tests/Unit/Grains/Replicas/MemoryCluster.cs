@@ -10,6 +10,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Replicas;
 using Bayou.Links;
+using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
@@ -49,6 +50,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     /// <summary>The lane on which no frame arrives, if any.</summary>
     public PeerLane? LostLane { get; set; }
+
+    /// <summary>No frame that contains these bytes arrives.</summary>
+    public byte[]? LostBytes { get; set; }
 
     /// <summary>Whether servers start on damaged disks.</summary>
     public bool HasDamage { get; set; }
@@ -140,6 +144,23 @@ internal sealed class MemoryCluster : IAsyncDisposable
     {
         using var store = SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
         store.Commit(new JournalWrite { Group = group, Fault = fault });
+    }
+
+    /// <summary>Has a killed server lose a group's journal from one of its last changes of membership on.</summary>
+    public void LoseChanges(string server, GroupId group, int count)
+    {
+        using var store = SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
+        var stored = store.Groups.Single(one => one.Group == group);
+        var first = stored.Entries.Where(static entry => entry.Kind != (byte)EntryKind.Normal).ElementAt(^count);
+
+        // An entry that is written again ends the log. An empty one stands in for the change.
+        store.Commit(new JournalWrite
+        {
+            Group = group,
+            Entries = { first with { Kind = (byte)EntryKind.Normal, Data = default } },
+            HardState = stored.HardState with { Commit = first.Index },
+            Fault = new GroupFault { KnownTerm = stored.Entries[^1].Term, KnownIndex = stored.Entries[^1].Index },
+        });
     }
 
     /// <summary>Creates a stream with a replica on each server.</summary>
@@ -243,7 +264,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
         public void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame)
         {
-            if (lane != _cluster.LostLane && _cluster._running.GetValueOrDefault(Name) == this
+            if (lane != _cluster.LostLane && !(_cluster.LostBytes is { } lost && frame.Span.IndexOf(lost) >= 0)
+                && _cluster._running.GetValueOrDefault(Name) == this
                 && _cluster._running.TryGetValue(peer, out var target) && target._isStarted)
             {
                 var bytes = frame.ToArray();
