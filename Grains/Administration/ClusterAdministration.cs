@@ -211,7 +211,7 @@ public sealed partial class ClusterAdministration(
         public IReadOnlyList<string> Warnings { get; init; } = [];
 
         /// <summary>Are proposed before the command.</summary>
-        public IReadOnlyList<MoveReplica> Moves { get; init; } = [];
+        public List<MoveReplica> Moves { get; init; } = [];
 
         /// <summary>Runs once the command is applied here.</summary>
         public Func<Task> Finish { get; init; } = static () => Task.CompletedTask;

@@ -52,7 +52,7 @@ public sealed class LostAndDamagedTests
         Assert.True(await cluster.StoreAsync("S") > last);
     }
 
-    /// <summary>The damage makes a server that has left in order a voter again. Nobody has agreed to a loss.</summary>
+    /// <summary>The damage makes a server that has left in order a voter again. No operator has agreed to a loss.</summary>
     [Theory]
     [InlineData(1, 1)]
     [InlineData(1, 2)]
