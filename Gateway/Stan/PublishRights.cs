@@ -24,7 +24,7 @@ internal sealed class PublishRights(string publishPrefix)
         }
 
         // A Bayou server of this cluster, such as a standby, has checked the channel of a delayed publish before it passed that on.
-        if (message.Publisher is Peer { IsRouteOfCluster: true } && message.Subject.IndexOf((byte)'/') == length && message.Subject[..length].EndsWith(channel))
+        if (message.Publisher is Peer { ChecksChannels: true } && message.Subject.IndexOf((byte)'/') == length && message.Subject[..length].EndsWith(channel))
         {
             return true;
         }

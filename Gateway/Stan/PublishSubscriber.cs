@@ -25,9 +25,9 @@ internal sealed class PublishSubscriber(
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (message.Publisher is not { } publisher)
+        if (message.Publisher is not { } publisher || publisher is Connection { PassedUser.IsNobody: true })
         {
-            // This is one of the server's own answers, sent to an inbox that a client chose in order to confuse the server.
+            // A server made this, such as an answer or a republish, for a subject that a client chose in order to confuse the server.
             return;
         }
 

@@ -22,7 +22,7 @@ internal sealed class RequestSubscriber(
 {
     public void OnMessage(in PublishedMessage message)
     {
-        if (message.Publisher is not { } publisher)
+        if (message.Publisher is not { } publisher || publisher is Connection { PassedUser.IsNobody: true })
         {
             return;
         }

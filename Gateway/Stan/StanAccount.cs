@@ -10,10 +10,8 @@ namespace Bayou.Gateway.Stan;
 /// <param name="Replies">Sends answers to the clients.</param>
 /// <param name="Deliveries">Delivers messages to the clients.</param>
 /// <param name="Requests">Sends heartbeats to the clients.</param>
-/// <param name="FormerAcks">Takes the acks of subscriptions from an earlier configuration.</param>
 internal sealed record StanAccount(
-    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, InternalPublishers Replies, StanDeliveries Deliveries, InboxRequests Requests,
-    FormerAcks FormerAcks);
+    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, InternalPublishers Replies, StanDeliveries Deliveries, InboxRequests Requests);
 
 /// <summary>Maps the names that one account's clients use to the cluster's names.</summary>
 public sealed class StanKeys(string account)

@@ -133,33 +133,17 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
     void ILocalGateway.ExpectAcks(ChannelName channel, AckInbox inbox)
     {
-        var account = Find(channel);
-        foreach (var used in InboxesOf(inbox))
+        foreach (var subject in SubjectsOf(inbox))
         {
-            if (_acks is null)
-            {
-                account.Router.Expect(Encoding.UTF8.GetBytes(used.ToString()));
-            }
-            else
-            {
-                account.FormerAcks.Expect(used);
-            }
+            Find(channel).Router.Expect(subject);
         }
     }
 
     void ILocalGateway.ForgetAcks(ChannelName channel, AckInbox inbox)
     {
-        var account = Find(channel);
-        foreach (var used in InboxesOf(inbox))
+        foreach (var subject in SubjectsOf(inbox))
         {
-            if (_acks is null)
-            {
-                account.Router.Forget(Encoding.UTF8.GetBytes(used.ToString()));
-            }
-            else
-            {
-                account.FormerAcks.Forget(used);
-            }
+            Find(channel).Router.Forget(subject);
         }
     }
 
@@ -230,10 +214,13 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     public void Dispose() => _registration.Dispose();
 
     /// <summary>
-    /// The inboxes on which a member may ack. Includes the wildcard ack inbox if such subscriptions are allowed, since a client that subscribed by wildcard has
-    /// one ack inbox for all channels.
+    /// The subjects on which a member may ack from any server; none if the ack prefix's pattern covers them. Includes the wildcard ack inbox if such
+    /// subscriptions are allowed, since a client that subscribed by wildcard has one ack inbox for all channels.
     /// </summary>
-    private AckInbox[] InboxesOf(AckInbox inbox) => _takesWildcards ? [inbox, AckInbox.OfWildcard(inbox.Secret)] : [inbox];
+    private IEnumerable<byte[]> SubjectsOf(AckInbox inbox) =>
+        _acks is not null ? []
+        : _takesWildcards ? [Encoding.UTF8.GetBytes(inbox.ToString()), Encoding.UTF8.GetBytes(AckInbox.OfWildcard(inbox.Secret).ToString())]
+        : [Encoding.UTF8.GetBytes(inbox.ToString())];
 
     private StanAccount Find(ChannelName channel) => Find(ChannelKey.Parse(channel.Value).Account);
 
@@ -254,8 +241,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Timeout = _partition is null ? TimeSpan.Zero : Partition.Timeout },
             replies,
             new StanDeliveries(replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
-            new InboxRequests(Id, replies, router, _time),
-            new FormerAcks(router, new AckSubscriber(_ackCollectors, _logger, keys)));
+            new InboxRequests(Id, replies, router, _time));
     }
 
     private void ForgetSessions()

@@ -90,25 +90,6 @@ public sealed class FaultToleranceTests
     }
 
     [Fact]
-    public async Task Acks_of_a_subscription_from_before_the_group_count_when_they_come_through_a_standby()
-    {
-        using var directory = new TemporaryDirectory();
-        int[] routes = [FreePort.Find(), FreePort.Find()];
-        await using var alone = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
-        await using var connection = await NatsConnection.ConnectAsync(alone.Port, reconnects: true);
-        var client = await StanClient.ConnectAsync(connection);
-        var subscription = await client.SubscribeAsync("pair", OneAtATime);
-        var reconnected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        connection.Reconnected += () => reconnected.TrySetResult();
-        Assert.Equal(0, await alone.StopAsync());
-
-        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
-        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1) with { Port = alone.Port });
-        await reconnected.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
-        await AssertAcksCountAsync(subscription);
-    }
-
-    [Fact]
     public async Task Acks_of_a_subscription_from_the_time_of_the_group_count_when_they_come_through_a_foreign_server()
     {
         using var directory = new TemporaryDirectory();

@@ -45,7 +45,8 @@ internal static class ChannelRights
     {
         if (message.Publisher is not { Rights: { } rights } client)
         {
-            return false;
+            // Without a publisher it may be a restricted user's, republished by a stream.
+            return message.Publisher is null;
         }
 
         var reader = new ProtoReader(message.Payload);

@@ -100,10 +100,9 @@ internal sealed partial class MessageDispatcher
         where TSource : struct, IMessageSource, allows ref struct
         where TTracing : struct, ITracing
     {
-        if (peer.DiscoverPrefix is { } discover && (message.Subject.StartsWith("_STAN."u8) || message.Subject.StartsWith(discover))
-            && message.Publisher is { } publisher)
+        if (peer.DiscoverPrefix is { } discover && (message.Subject.StartsWith("_STAN."u8) || message.Subject.StartsWith(discover)))
         {
-            queueGroups = Users.Write(publisher, queueGroups);
+            queueGroups = Users.Write(message.Publisher, queueGroups);
         }
 
         if (!source.Way.IsEmpty && peer is { ServerHash: not null } or { Kind: ConnectionKind.Leaf, IsHub: false })

@@ -58,8 +58,8 @@ public abstract class Peer : Connection
     /// </summary>
     internal bool IsForeign { get; set; }
 
-    /// <summary>Whether this is a route to a Bayou server that is not of another streaming cluster.</summary>
-    public bool IsRouteOfCluster => Kind == ConnectionKind.Route && !IsForeign;
+    /// <summary>Whether this is a route to a server of this streaming cluster that checks the channels of its clients' delayed publishes.</summary>
+    public virtual bool ChecksChannels => false;
 
     /// <summary>Whether this server answers the streaming requests of the other server's clients.</summary>
     internal bool IsServed { get; set; }

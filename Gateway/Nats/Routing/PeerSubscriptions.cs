@@ -48,6 +48,12 @@ internal sealed class PeerSubscriptions(Peer peer)
     /// <summary>Adds interest, or changes its weight. On a route, <paramref name="origin"/> names the leaf cluster that has it.</summary>
     public void Set(SubjectRouter router, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight, ReadOnlySpan<byte> origin = default)
     {
+        // The next server would read this group as the name of the message's user.
+        if (queueGroup.StartsWith(SubjectRules.UserGroupPrefix))
+        {
+            return;
+        }
+
         lock (_gate)
         {
             var key = InterestKey.Of(router.Account, subject, queueGroup, peer.TakesInterestByOrigin ? origin : default);

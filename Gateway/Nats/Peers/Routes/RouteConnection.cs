@@ -68,6 +68,8 @@ public sealed class RouteConnection : Peer
     /// <summary>Whether the other server is a Bayou server.</summary>
     internal bool IsBayou => Remote?.Bayou is not null;
 
+    public override bool ChecksChannels => !IsForeign && Remote is { ChecksChannels: true };
+
     internal override bool NeedsShortAcks => !IsForeign && Remote is { OffersLongAcks: false };
 
     internal RoutePeer Identity => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address)

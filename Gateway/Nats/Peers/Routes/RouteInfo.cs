@@ -120,6 +120,10 @@ internal sealed record RouteInfo
     [JsonPropertyName("bayou_long_acks"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OffersLongAcks { get; init; }
 
+    /// <summary>Whether the server applies <see cref="Permissions.ChannelRights"/> to its clients' delayed publishes, which older versions do not.</summary>
+    [JsonPropertyName("bayou_channel_rights"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ChecksChannels { get; init; }
+
     /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
     [JsonPropertyName("bayou")]
     public JsonElement? Bayou { get; init; }

@@ -789,6 +789,7 @@ public sealed partial class RouteMesh : IClusterName
         GatewayUrl = _gateway.Options.SuperCluster.IsUsed ? _addresses.FindSuperClusterAddress().ToString() : null,
         Hubs = Hubs,
         OffersLongAcks = _interest.OffersLongAcks,
+        ChecksChannels = true,
         Bayou = DescribeBayou(loggedIn, ticket),
     };
 
