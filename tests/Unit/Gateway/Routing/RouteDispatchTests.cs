@@ -115,6 +115,22 @@ public sealed class RouteDispatchTests : IDisposable
     }
 
     [Fact]
+    public void InterestOfAnotherServer_NamesNoUser()
+    {
+        _one.Want("_STAN.close.c", "$STAN.USER.rYW5u", weight: 1);
+        Assert.Equal(0, Publish("_STAN.close.c", "hi").ReceiverCount);
+        _one.EndInterest("_STAN.close.c", "$STAN.USER.rYW5u");
+    }
+
+    /// <summary>A user could have a stream republish it, and so escape the rules for channels.</summary>
+    [Fact]
+    public void RequestToSubscribeToAChannel_DoesNotLeaveWithoutAPublisher()
+    {
+        _one.Want("_STAN.sub.c");
+        Assert.Equal(0, _router.CreatePublisher().Publish("_STAN.sub.c"u8, replyTo: [], "\u0012\u0006secret"u8).ReceiverCount);
+    }
+
+    [Fact]
     public void SubscriberElsewhere_CountsForExactlyItsSubject()
     {
         var publisher = _router.CreatePublisher();

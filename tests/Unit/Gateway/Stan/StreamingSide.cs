@@ -79,6 +79,8 @@ public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
 
     public StreamingTraffic Traffic { get; } = new();
 
+    public Connection Connection => _client.Connection;
+
     /// <summary>Messages that the client received: pub acks and deliveries.</summary>
     public long ReceivedCount => _client.Outbound.DeliveredMessageCount;
 

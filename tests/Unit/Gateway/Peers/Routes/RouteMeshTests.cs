@@ -293,6 +293,7 @@ public sealed class RouteMeshTests
         Assert.Equal(ServerIdentity.BayouVersion, info.GetProperty("bayou").GetProperty("version").GetString());
         Assert.True(info.GetProperty("auth_required").GetBoolean());
         Assert.True(info.GetProperty("lnoc").GetBoolean() && info.GetProperty("lnocu").GetBoolean());
+        Assert.True(info.GetProperty("bayou_channel_rights").GetBoolean());
     }
 
     [Fact]
