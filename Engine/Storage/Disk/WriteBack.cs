@@ -16,7 +16,7 @@ internal sealed class WriteBack(Action<string, long, long> writePiece, TimeProvi
     /// <summary>Smaller writes are those of quiet channels. There may be thousands, which would take long one by one.</summary>
     private const int LeastWriteBytes = 64 << 10;
 
-    /// <summary>It takes longer on a slow disk and after an import. The sync then gets the rest, or the journal would fill up meanwhile.</summary>
+    /// <summary>The pieces take longer on a slow disk and after an import. The sync then gets the rest, or the journal would fill up meanwhile.</summary>
     private static readonly TimeSpan LongestRun = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();

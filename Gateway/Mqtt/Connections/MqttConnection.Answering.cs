@@ -17,7 +17,7 @@ internal sealed partial class MqttConnection
 
     private readonly Lock _leaving = new();
 
-    /// <summary>Whether the round is left. It then belongs to whoever holds <see cref="_leaving"/>.</summary>
+    /// <summary>Whether the round is left. It then belongs to the thread that holds <see cref="_leaving"/>.</summary>
     private bool _isLeft;
 
     /// <summary>Finishes the last round that was taken back. Nothing is parsed meanwhile.</summary>

@@ -41,7 +41,7 @@ public sealed partial class ConstantTimeTests
             ChannelConsumers.InterestPause ChannelConsumers.InterestTimeout ChannelConsumers.WatchTime ChannelPublisher.LongestClusterHold
             ClientAnswer.LongestPause ConsumerReceivers.FirstLook ConsumerReceivers.LongestAbsence ConsumerReceivers.LongestLook
             DeadLetterEndpoints.LongestWork DirectGets.LongestWait HomeCalls.LongestHold JetStreamReceivers.LongestWait LiveStreamMigrationFinish.CatchUpTime
-            LiveStreamMigrationFinish.QuietTime PublishBacklog.Timeout RestoreAdministration.TimeLimit
+            LiveStreamMigrationFinish.QuietTime MqttConnection.LongestLeft PublishBacklog.Timeout RestoreAdministration.TimeLimit
             StanDeliveries.LongestWait StreamRestores.TimeLimit StreamingConnection.Silence SubscriptionPlan.FirstPark SubscriptionPlan.LongestPark
             """,
         ["limits of an orderly stop"] = """
