@@ -84,6 +84,9 @@ public static class FormatLevels
     /// <summary>A server that knows this level answers whether an empty one may replace a member. The level need not be in force.</summary>
     public const int Replacements = 5;
 
+    /// <summary>A server that knows this level tells channels later of a session that has ended. The level need not be in force.</summary>
+    public const int Leftovers = 5;
+
     /// <summary>Servers that get no replicas because of the tag <c>!jetstream</c>. An older server would place them differently.</summary>
     public const int ExcludedServers = 5;
 

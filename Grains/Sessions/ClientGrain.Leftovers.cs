@@ -14,9 +14,6 @@ namespace Bayou.Grains.Sessions;
 /// </summary>
 public sealed partial class ClientGrain
 {
-    /// <summary>Silos that know this format level sweep leftovers. It need not be in force.</summary>
-    private const int SweepingLevel = 5;
-
     /// <summary>The leftovers whose channels have heard of the end. Kept apart, since the state must not change while it is written.</summary>
     private readonly HashSet<(string Channel, ulong Epoch)> _swept = [];
 
@@ -28,7 +25,7 @@ public sealed partial class ClientGrain
     /// <summary>The same for a connect, which has waited for the old client and the gateways already.</summary>
     private TimeSpan TakeoverPatience => CallTimes.Of(time).StepTimeout * 0.25;
 
-    private bool AllSilosSweep => host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys) >= SweepingLevel;
+    private bool AllSilosSweep => host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys) >= FormatLevels.Leftovers;
 
     /// <summary>Replaces the open session by its leftovers. If that fails, the session is as it was.</summary>
     private async Task StoreEndAsync(List<string> subscribed)
