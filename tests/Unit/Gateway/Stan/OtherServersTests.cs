@@ -16,12 +16,12 @@ using Xunit;
 
 namespace Bayou.Unit.Gateway.Stan;
 
-/// <summary>What the streaming side tells other servers, and what it takes from them.</summary>
+/// <summary>The interest that the streaming side announces to other servers, and the requests that it takes from them.</summary>
 public sealed class OtherServersTests
 {
     private readonly FakeTimeProvider _time = new();
 
-    /// <summary>Whoever knows the inbox can ack, and a standby tells its leaves what it hears.</summary>
+    /// <summary>Any client that knows the inbox can ack, and a standby tells its leaves what it hears.</summary>
     [Fact]
     public void ServerWithStandbys_AnnouncesNoAckInbox()
     {

@@ -126,8 +126,11 @@ public sealed class LostAndDamagedTests
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         await cluster.EndAsync(isKilled: false, cluster.Named("s0"), cluster.Named("s1"));
-        await MemoryCluster.UntilAsync(() => cluster.Named("s2").Host is { AbsentPeers.Count: 2, Metadata.IsLeading: false });
-        Assert.Contains("bayou recover", (await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true)).Message, StringComparison.Ordinal);
+        await MemoryCluster.UntilAsync(() => cluster.Named("s2").Host.AbsentPeers.Count == 2);
+
+        // The last server may have been left leading, and gives that up only when it is asked.
+        await MemoryCluster.InsistAsync(async () =>
+            (await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true)).Message.Contains("bayou recover", StringComparison.Ordinal));
     }
 
     [Fact]
