@@ -91,7 +91,7 @@ public sealed class RemovalPlacementTests
             await host.Metadata.ChangeSiloAsync(new MetadataCommand { RemoveSilo = removal });
             await host.Metadata.RecreateAsync("*S", lost);
             await host.Metadata.PassBarrierAsync();
-            return true;
+            return server.PlacementOf("S") is { } now && now.Group > lost.Group;
         });
 
         var placement = server.PlacementOf("S");
