@@ -43,9 +43,10 @@ public sealed class RemovalPlacementTests
         await MemoryCluster.InsistAsync(async () => others[0].Host.AbsentPeers.Count == 1
             && (await cluster.AdministrationAt(others[0].Name).RemoveAsync(holder, dryRun: true)).Outcome == AdminOutcome.Done);
 
-        // The removal names the zones, and its moves do not.
+        // The removal names the zones, and its moves do not. A leader would wait for its own entry for as long as that is lost.
+        var asked = others.First(static server => !server.Host.Metadata.IsLeading);
         cluster.LostBytes = "region:"u8.ToArray();
-        var result = await cluster.AdministrationAt(others[0].Name).RemoveAsync(holder, dryRun: false);
+        var result = await cluster.AdministrationAt(asked.Name).RemoveAsync(holder, dryRun: false);
         cluster.LostBytes = null;
         Assert.Equal(AdminOutcome.Unavailable, result.Outcome);
         Assert.Multiple(
