@@ -38,10 +38,12 @@ internal static class ChannelMetadataKeys
 
     /// <summary>Why a new stream cannot be shared as its metadata ask; null if it can.</summary>
     public static string? Check(StreamConfig config) =>
-        IsOn(config, Stan) && (config.Subjects is not [var subject] || subject.Contains('*', StringComparison.Ordinal) || subject == ChannelPattern.All
-            || subject.EndsWith(".>", StringComparison.Ordinal) || !ChannelKey.IsName(subject))
-            ? $"{Stan} needs one subject without wildcards"
-            : null;
+        IsOn(config, Stan) && (config.Subjects is not [var subject] || !IsChannelName(subject)) ? $"{Stan} needs one subject without wildcards" : null;
+
+    /// <summary>Whether a client may name a channel so. A slash would reach into another account, and a star to the channel of another stream.</summary>
+    public static bool IsChannelName(string name) =>
+        name is not ("" or ChannelPattern.All) && !name.Contains('*', StringComparison.Ordinal) && !name.EndsWith(".>", StringComparison.Ordinal)
+        && ChannelKey.IsName(name);
 
     private static bool IsOn(StreamConfig config, string wish) => config.Metadata?.GetValueOrDefault(wish) is "on" or "true";
 }

@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.JetStream;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Snapshots;
@@ -24,6 +25,7 @@ internal sealed class StreamBackupReader
     private readonly Stream _backup;
     private readonly long _maxBytes;
     private readonly HashSet<ulong> _erased = [];
+    private readonly SnapshotIndex _index = new();
     private readonly bool _isArchive;
     private long _consumerBytes;
 
@@ -73,6 +75,10 @@ internal sealed class StreamBackupReader
                     LastSequence = Math.Max(LastSequence, message.Sequence);
                 }
             }
+            else
+            {
+                _index.Add(name, content, Stream?.Name ?? string.Empty);
+            }
         }
 
         LastSequence = Math.Max(LastSequence, _erased.Append(0ul).Max());
@@ -106,7 +112,7 @@ internal sealed class StreamBackupReader
     public IEnumerable<StoredMessage> ReadMessages(ulong first) => (_isArchive
         ? Entries().Where(static entry => entry.Sequence > 0)
             .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
-        : Files().Where(static file => IsBlock(file.Name)).SelectMany(static file => NatsBlockFormat.Read(file.Content, [])))
+        : Files().Where(static file => IsBlock(file.Name)).SelectMany(file => ReadBlock(file.Name, file.Content)))
         .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
 
     /// <summary>Bytes that the messages from a sequence on count against limits.</summary>
@@ -187,6 +193,12 @@ internal sealed class StreamBackupReader
         {
             throw new InvalidDataException($"the consumers take more than {MaxConsumerBytes} bytes");
         }
+    }
+
+    private IEnumerable<StoredMessage> ReadBlock(string name, byte[] content)
+    {
+        var isDeleted = _index.FindDeleted(name, LastSequence);
+        return NatsBlockFormat.Read(content, []).Where(message => !isDeleted(message.Sequence));
     }
 
     private UnpackedBackup Unpack() => new(_backup, _maxBytes);

@@ -242,6 +242,11 @@ internal sealed partial class StreamRestores(
             return ApiErrors.StreamRestore("stream names do not match");
         }
 
+        if (UploadedNames.FindFault(backup, config.Name) is { } fault)
+        {
+            return ApiErrors.StreamRestore(fault);
+        }
+
         if (backup.Consumers.Values.Any(static consumer => consumer.Config.ApiLevel > 0) && await streams.Account.RequireCurrentLevelAsync() is { } obstacle)
         {
             return obstacle;

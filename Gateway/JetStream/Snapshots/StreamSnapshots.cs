@@ -133,6 +133,13 @@ internal sealed class StreamSnapshots(
                 await chunks.SendAsync(backup.Output, isLast: false);
             }
 
+            // Without its pin the stream was read by its name, which may have passed to another one.
+            if (!isPinned && (await streams.FindAsync(stream.Name))?.Created != stream.Created)
+            {
+                replies.SendStatus(request.DeliverSubject, "500 Stream Deleted");
+                return;
+            }
+
             // A pin checks its own messages, but stays with its leader. Under another one, a key that was overwritten meanwhile would have neither value.
             if (!isPinned && count < stats?.PinnedCount)
             {

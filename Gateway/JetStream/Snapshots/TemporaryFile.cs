@@ -5,8 +5,9 @@ internal static class TemporaryFile
 {
     public static FileStream Create()
     {
-        var path = Path.Combine(Path.GetTempPath(), $"bayou-{Path.GetRandomFileName()}");
-        var file = new FileStream(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
+        // Only its owner may open such a file. An upload has the messages in plain text.
+        var path = Path.GetTempFileName();
+        var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose);
         if (!OperatingSystem.IsWindows())
         {
             // Only Windows honours DeleteOnClose for a killed process. Elsewhere the file can be unlinked now and stays usable while it is open.

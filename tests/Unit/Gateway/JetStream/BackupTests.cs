@@ -1,3 +1,4 @@
+using System.Formats.Tar;
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Snapshots;
@@ -30,6 +31,72 @@ public sealed class BackupTests
         BXAgZW5kaW5nIjoxBVQ2ESAAMPpMHxE+FQCknQAyBhiFDe4YHBUAAyXBRvgXERhKACAIMzc37gAIGQA3AnHzFQA3MgsFfgAIRgAgDDQ1NTMZAGIAPGM3NDcxZTA0NjFhZjc5NzkZAOwA
         XgAIEG8uZGF0UQwVADft5/HwPggATgAIADLuADAZACgCnQBx8xUAPDI5BIIACAAxFQAJCDAyNhkAYgAAFhLZFzKvARENGQDhBA==
         """;
+
+    /// <summary>By nats-server 2.14.5, with one message for each subject: 3 has replaced 2 and was purged. Only the index knows that 2 is gone.</summary>
+    private const string OfBucket = """
+        /wYAAFMyc1R3TwAqBACmlEqCgEhUUGF4SGVhZGVycy4wL21ldGEuaW5mABEBFQA+ADAJAAAACQcEMAAJABUIEDAwMzUABQAJBCQAMDExNjQzACB4EYcVAD5WTQAcdXN0YXIAMDAVAD0R
+        QxUAonAyOSBtdGltZT0xNzk4ODI0NDQ5LjA5MzM4NjY4ChUAHhElGQCxAHHzFQBHMhMCEDAwMDA2efA+CABgMDc3NgAxNTMxNTc2MTAwMQAwMTI0NDUAIHGUFQBVkQAMbmF0cxUAFH4g
+        AIW7Hd1mSgARGhUAffCCeyJDcmVhdGVkIjoiMjAyNy0wMS0wMVQxNzoyNzoyNi41NTc3NzYwNDlaIiwibmFtZSI6IktWQSIsInN1YmplY3RzIjpbIktWQS5cdTAwM2UiXSwicmV0ZW50
+        aW9uIjoibGltaXRzIiwibWF4X2NvbnN1bWVycyI6LTEsIm1heF9tc2cdDgxieXRlHQ8UYWdlIjowGSkQX3Blcl8NeAQiOhlCEF9zaXplCTewZGlzY2FyZCI6Im9sZCIsInN0b3JhZ2Ui
+        OiJmaWxlIiwibnVtX3JlcGxpY2FzBUQEZHUFDTB0ZV93aW5kb3ciOjEyLc3QMDAwLCJjb21wcmVzc2lvbiI6Im5vbmUiLCJhbGxvd19kaXJlY3QiOmZhbHNlLCJtaXJyb3I+FgAUc2Vh
+        bGVkFSUoZGVueV9kZWxldGU2FAAMcHVyZxkTCWFIcm9sbHVwX2hkcnMiOnRydWUsIjFEAF8tWgg6e30RLhhtc2dfdHRsFUSMbWV0YWRhdGEiOnsiX25hdHMucmVxLmxldmVsIjoiMCJ9
+        fQAARgAICHN1bVGiFQA/JUl9GzoQAFIACAA3GQBoAnHzFQBCMkIEfgAICDAyMBUACQQ1M+4ACBkAJgA8MGY3MjUwODFjYjcwZjgwYza6AREMGQDWABBtc2dzLzIFEBAxLmJsazH5FQA9
+        OvAHQgAMRgAQDDIwMjIZAGMCCHNnc3HzFQBDMj8EfgAICDI2NT4ACAg2MTXuAAgZACYAECcAAAABLa580YERt0219hgIAEtWQS5rZWVweEVfVD82+k6qJgAAAAINJwiuVCEFJwAFBQBA
+        YW9sZHWfc6sXTU9zJgAAAAMFJBAAAHCHKy4mADxuZXfgWgOB5X9E8iQAAAAEDQAIPLA3HSYoeniyQGI9gxVf1x4ZSgBAEQAkAACwHV593gRRGwU7EQUZADoARgAIHGluZGV4LmRiFQB1
+        CDYwNhkAZwJx8xUAQjI7BH4ACAQ1ND4AEAgzMzfuAAgZACcASAsEAksBooeM8bbT2vYxBPjAvfMFCigCBUtWQS56AQEBCB4NCEgBAQEBAUsBAATWubECAgAAFgIBKhYIEAAAAAAMCQcR
+        BRUA6QgBAAEeowgcAkox6Wkil7MZAD8AMUEZAFEC
+        """;
+
+    /// <summary>By nats-server 2.9.10, of a work queue with six jobs, of which all but the first and the last are done.</summary>
+    private const string OfOldWorkQueue = """
+        /wYAAFMyc1R3TwBtBQCOsBfDgIgBVFBheEhlYWRlcnMuMC9tZXRhLmluZgARARUAPgAwCQAAAAkHBDAACQAVCBAwMDM2AAUACQQkADAxMTY0NAAgeBGHFQA+Vk0AHHVzdGFyADAwFQA9
+        EUMVAKJ0MzAgbXRpbWU9MTc5ODgyNDQ1Mi45MzczMzk3MzEKFQAdESUZALEAcfMVAEcyEwIQMDAwMDZ58D4IAGAwNjQwADE1MzE1NzYxMDA0ADAxMjQzNgAgcZQVAFWRAAxuYXRzFQAU
+        fiAAibwZ5WZKABEaFQB98Hx7IkNyZWF0ZWQiOiIyMDI3LTAxLTAxVDE3OjI3OjMyLjAxNDk4NDE4OFoiLCJuYW1lIjoiV1FCIiwic3ViamVjdHMiOlsiV1FCLlx1MDAzZSJdLCJyZXRl
+        bnRpb24iOiJ3b3JrcXVldWUiLCJtYXhfY29uc3VtZXJzIjotMQkTCG1zZx0ODGJ5dGUdHRRhZ2UiOjAZKRBfcGVyXw17GSbwVG1zZ19zaXplIjotMSwiZGlzY2FyZCI6Im9sZCIsInN0
+        b3JhZ2UiOiJmaWxlIiwibnVtX3JlcGxpY2FzIjoxLCJkdXBsaWNhdGVfd2luZG93IjoxMjAt0ngwMCwiYWxsb3dfZGlyZWN0IjpmYWxzZSwibWlycm9yPhYAFHNlYWxlZBUlKGRlbnlf
+        ZGVsZXRlNhQADHB1cmcZE0BhbGxvd19yb2xsdXBfaGRycw0aAH1RLRUAUEYACAhzdW0RdBUAPy1IPvgDERBSAAgANxkAaAJx8xUAQjJCBH4ACAQwMhUACgA1GQBjADw4MzQ2MWQzYjc3
+        MzgzYTJhMrkBEQwZANcAEG1zZ3MvMgUIEDEuaWR4MfoVAD3GAAgMMjAzNxkAYwIIc2dzcfMVAEMyPwSCAAgENDUVAAgINjMwGQBiAJAWAQJIAf7cj73f09r2MQaW7M7R39Pa9jEESA1G
+        gARaeP4BAgMEGQDrAARmc3IKE8IOAs4ACAQ0NhkAaQJx8xUAQDIkBIIACAQzNBUACgA1GQBkAEQBBVdRQi5hAgEGd/p+J+fr04fx+zLFARENGQDLAE4AEAhibGsx7hUAPc4ACAQyMxkA
+        aQJx8xUAQDJABH4ACAQzM0IAGAg2MTHuAAgZACYAECQAAAABLa5wP/fR+0619hgFAFdRQi5heIaSZTg88cqCJAAAAAIJIxAACZIO/C4kADBVjUA+9xTIyiQAAAADDQAI5XNrFQAFMJ0p
+        s77WFRyzJAAAAAQNAAivOroVAAUw+qulvrYNXlgkAAAABQ0ADGYdCf0VAAQwqTPclBKd9dskAAAABg0ACAvbGRUABe68CBUA7BBvYnMvYzYBGO4TJBUADcoACAg2NTHuAAgZACYCiQBx
+        8xUAQa2eCQeCAAgENjUVAAcMMzQ0NxkAYgCCACgwNDIzODI5NDRaIiwiTgkALGMiLCJkdXJhYmxlXxoTKHRjIiwiZGVsaXZlcl9wb2xpY3kiOiJhbGwiLCJhY2sZExxleHBsaWNpdA0Y
+        GHdhaXQiOjPNIQQwMBrpJw1KFuAnFHJlcGxheRlDGGluc3RhbnQaUCiId2FpdGluZyI6NTEyLCJtYXhfYWNrX3BlbmRpbmciOjEwMDA+8CcEMH1JlxEFFQD1iQBGAAjuEyQVAAgt3x7w
+        Jz4IAEoAKAgyNzDuAAgZADICcfMVADwyXAV+AAhGACgMMzQ2MxkAYgA8NTA4Zjg1OTc0NjE3MmU1ZBkA7ABKAAgQby5kYXRRBxUAPMoACAgxNTXuABAZACwCcfMVAEEyPgSGAAgAMxUA
+        BwwyNzQyGQBiAEQWAgAABgYCioi/sw0GBgIBAQIyuwERDRkA1QQ=
+        """;
+
+    [Theory]
+    [InlineData(OfBucket, 4UL)]
+    [InlineData(OfOldWorkQueue, 6UL)]
+    public void MessagesThatOnlyAnIndexCallsDeleted_StayDeleted(string backup, ulong last) =>
+        Assert.Equal([1, last], new StreamBackupReader(new MemoryStream(Bytes(backup))).ReadMessages(first: 1).Select(static message => message.Sequence));
+
+    /// <summary>nats-server writes the index last, so it may know of a newer value that the blocks of the backup lack.</summary>
+    [Fact]
+    public void IndexThatIsAheadOfTheBlocks_TakesNoKeyItsOnlyValue()
+    {
+        using var files = new MemoryStream();
+        using (var tar = new TarReader(new MemoryStream(Unpack(Bytes(OfBucket)))))
+        using (var changed = new TarWriter(files, leaveOpen: true))
+        {
+            while (tar.GetNextEntry(copyData: true) is { } entry)
+            {
+                if (entry.Name.EndsWith(".blk", StringComparison.Ordinal))
+                {
+                    var block = new byte[entry.Length];
+                    entry.DataStream!.ReadExactly(block);
+                    entry.DataStream = new MemoryStream(block[..NatsBlockFormat.Read(block, []).Take(2).Sum(NatsBlockFormat.SizeOf)]);
+                }
+
+                changed.WriteEntry(entry);
+            }
+        }
+
+        using var packed = new MemoryStream();
+        packed.Write(S2Format.Start);
+        S2Format.Write(packed, files.ToArray());
+        Assert.Equal(["1 KVA.keep x", "2 KVA.a old"], new StreamBackupReader(packed).ReadMessages(first: 1).Select(Describe));
+    }
 
     [Fact]
     public void ABackupOfNatsServer_IsRead()
