@@ -36,15 +36,18 @@ public sealed class BackupAdministration(
                 throw new IOException(BackupRemarks.Missing(absent, absent.Absence).Text);
             }
 
+            var unfinished = listed.Channels.Where(BackedUpChannel.IsBeingRestored).Select(BackupRemarks.Unfinished).ToList();
+            if (!mayLackStreams && unfinished.Count > 0)
+            {
+                throw new IOException(unfinished[0].Text);
+            }
+
             await BackupPartHeader.WriteAsync(target, BackupPart.Head, listed.Head.ToByteArray(), cancellation);
             await target.FlushAsync(cancellation);
-            var end = new Generation { Remarks = { listed.Remarks } };
+            var end = new Generation { Remarks = { listed.Remarks, unfinished } };
             foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
             {
-                if (await WriteAsync(channel, target, cancellation) is { } remark)
-                {
-                    end.Remarks.Add(remark);
-                }
+                end.Remarks.Add(await WriteAsync(channel, target, cancellation));
             }
 
             await BackupPartHeader.WriteAsync(target, BackupPart.End, end.ToByteArray(), cancellation);
@@ -96,12 +99,12 @@ public sealed class BackupAdministration(
     private Task<Generation> FixAsync(string pattern, TimeSpan searchTime) =>
         new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern), searchTime).FixAsync();
 
-    /// <summary>Writes the parts of one channel, and returns what is wrong with it; null for nothing.</summary>
-    private async Task<Remark?> WriteAsync(SavedChannel channel, Stream target, CancellationToken cancellation)
+    /// <summary>Writes the parts of one channel, and returns what is wrong with it.</summary>
+    private async Task<Remark[]> WriteAsync(SavedChannel channel, Stream target, CancellationToken cancellation)
     {
         if (channel.Absence.Length > 0)
         {
-            return BackupRemarks.Missing(channel, channel.Absence);
+            return [BackupRemarks.Missing(channel, channel.Absence)];
         }
 
         var copy = new ChannelBackup(this, channel);
@@ -112,7 +115,7 @@ public sealed class BackupAdministration(
             await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
         }
 
-        return copy.IsLate ? BackupRemarks.Late(channel) : null;
+        return copy.IsHalfRestored ? [BackupRemarks.Closed(channel)] : copy.IsLate ? [BackupRemarks.Late(channel)] : [];
     }
 
     private BackupHead MakeHead(int level)
@@ -142,7 +145,9 @@ public sealed class BackupAdministration(
             .ToList()));
         var head = MakeHead(level);
         head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
-        return new Generation { Head = head, Channels = { CopyOrder.CopiesFirst(channels.Select(static channel => channel.ToRecord())) } };
+        var records = channels.ConvertAll(static channel => channel.ToRecord());
+        records.ForEach(channel => channel.MustBeOpen = channel.Creation.IsEmpty && options.Mirror is null);
+        return new Generation { Head = head, Channels = { CopyOrder.CopiesFirst(records) } };
     }
 
     private async Task<ReadOnlyMemory<byte>> CallAsync(string channel, Func<IChannelGrain, Task<BatchBytes?>> call) =>
@@ -158,6 +163,10 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
     /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null
         : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream with { Move = null }) };
+
+    /// <summary>Whether a listed stream is left out for its restore. The hidden copy of a move is left out too, but the other cluster has it whole.</summary>
+    public static bool IsBeingRestored(SavedChannel channel) => channel.IsUnfinished
+        && StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).Allows(StreamUse.Find);
 
     public SavedChannel ToRecord() => new()
     {

@@ -27,6 +27,14 @@ internal static class BackupRemarks
 
     public static Remark Missing(SavedChannel channel, string reason) => new() { Text = $"The {NameOf(channel)} is missing: {reason}.", IsFault = true };
 
+    public static Remark Unfinished(SavedChannel channel) => Missing(channel, "it is being restored. If its restore has broken off, delete it");
+
+    public static Remark Closed(SavedChannel channel) => new()
+    {
+        Text = $"The {NameOf(channel)} may lack messages: it is being restored. If its restore or its live copy has broken off, delete it.",
+        IsFault = true,
+    };
+
     public static Remark CarriedOver(SavedChannel channel, string reason) => new()
     {
         Text = FormattableString.Invariant(

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Backups;
@@ -23,6 +24,9 @@ internal sealed class ChannelBackup(IBackupSource source, SavedChannel channel)
 
     /// <summary>Whether the channel was pinned, and its state is a later one.</summary>
     public bool IsLate => _pin is null && channel.Pin.Length > 0;
+
+    /// <summary>Whether it is a channel that a restore has not finished. A stream shows that by its phase, before it is read.</summary>
+    public bool IsHalfRestored => channel.MustBeOpen && _state?.Mirror == MirrorStage.Copying;
 
     /// <summary>Reads the state; false if the channel has been deleted.</summary>
     public async Task<bool> CaptureAsync()

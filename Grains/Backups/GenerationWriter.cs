@@ -2,9 +2,6 @@ using System.Buffers;
 using System.Security.Cryptography;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Metadata;
-using Bayou.Grains.Metadata.Log;
 using Google.Protobuf;
 
 namespace Bayou.Grains.Backups;
@@ -13,7 +10,7 @@ namespace Bayou.Grains.Backups;
 /// <param name="folder">The repository's place.</param>
 /// <param name="source">The cluster.</param>
 /// <param name="present">The pieces that are there, with their lengths.</param>
-/// <param name="warn">Takes a sentence about a further try that has failed.</param>
+/// <param name="warn">Takes a sentence about a further try that has failed, or about generations that stay.</param>
 internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource source, Dictionary<string, long> present, Action<string> warn)
 {
     private const int PieceBytes = 4 << 20;
@@ -72,7 +69,8 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
     {
         (_hasLostPins, LacksStreams) = (false, false);
         var saved = (former?.Channels ?? []).Select(static channel => channel.Name).ToHashSet(StringComparer.Ordinal);
-        if (listed.Channels.FirstOrDefault(channel => channel.IsUnfinished && saved.Contains(channel.Name) && !IsMoving(channel)) is { } unfinished)
+        var restoring = listed.Channels.Where(BackedUpChannel.IsBeingRestored).ToList();
+        if (restoring.Find(channel => saved.Contains(channel.Name)) is { } unfinished)
         {
             throw new IOException(
                 $"Stream {unfinished.Stream} is being restored, and a generation without it could push out its only copy. "
@@ -82,6 +80,13 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
         if (listed.Channels.All(static channel => channel.IsUnfinished) && (pattern != ChannelPattern.All || former is { Channels.Count: > 0 }))
         {
             throw new IOException("There is nothing to save, and an empty generation would push a good one out.");
+        }
+
+        if (restoring is [var other, ..])
+        {
+            // It may come from any of the older generations.
+            LacksStreams = true;
+            warn($"Stream {other.Stream} is being restored, so no old generation is removed. If its restore has broken off, delete it.");
         }
 
         // A group's number stands for one channel within its cluster only.
@@ -111,10 +116,6 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
         return generation;
     }
 
-    /// <summary>Whether a stream is the hidden copy of a move. The other cluster has it whole.</summary>
-    private static bool IsMoving(SavedChannel channel) =>
-        !StreamCodec.ToSettings(CreateChannel.Parser.ParseFrom(channel.Creation).Stream, channel.Name, replicas: 1).Allows(StreamUse.Find);
-
     /// <summary>Adds a channel, unless it has been deleted. Returns why it cannot be read; null if it can.</summary>
     private async Task<string?> TryAddAsync(Generation generation, SavedChannel channel, SavedChannel? earlier)
     {
@@ -123,13 +124,19 @@ internal sealed class GenerationWriter(IBackupFolder folder, IBackupSource sourc
         {
             if (await copy.CaptureAsync())
             {
-                generation.Channels.Add(await WriteAsync(new SavedChannel(channel) { Pin = "" }, copy, earlier));
+                generation.Channels.Add(await WriteAsync(new SavedChannel(channel) { Pin = "", MustBeOpen = false }, copy, earlier));
             }
         }
         catch (ChannelNotReadException exception)
         {
             _batches.ResetWrittenCount();
             return exception.Message;
+        }
+
+        if (copy.IsHalfRestored)
+        {
+            LacksStreams = true;
+            generation.Remarks.Add(BackupRemarks.Closed(channel));
         }
 
         if (copy.IsLate)

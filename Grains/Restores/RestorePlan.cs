@@ -37,9 +37,16 @@ public sealed class RestorePlan
     public static async Task<RestorePlan> MakeAsync(SavedGeneration backup, IBackupSource cluster)
     {
         var plan = new RestorePlan(backup, Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels);
-        return backup.Content.Channels.SelectMany(plan.RivalsOf).FirstOrDefault(static rival => rival.IsUnfinished) is { } unfinished
-            ? throw new IOException($"An earlier restore of {unfinished.Stream} is not finished. If it has broken off, delete the stream.")
-            : plan;
+        foreach (var rival in backup.Content.Channels.SelectMany(plan.RivalsOf))
+        {
+            if (rival.IsUnfinished || (rival.MustBeOpen && await IsHalfRestoredAsync(rival, cluster)))
+            {
+                throw new IOException(
+                    $"An earlier restore of {rival.Stream} is not finished. If it has broken off, delete the {(rival.IsUnfinished ? "stream" : "channel")}.");
+            }
+        }
+
+        return plan;
     }
 
     /// <exception cref="IOException">A stream of the cluster has subjects of a missing one.</exception>
@@ -72,6 +79,20 @@ public sealed class RestorePlan
 
         return [.. CopyOrder.FindUnserved(_order, Missing.Unselected.Where(channel => !_present.Contains(channel.Stream)))
             .Select(static pair => $"Stream {pair.Origin} may drop the messages that it keeps for {pair.Copy}, unless you restore {pair.Copy} first.")];
+    }
+
+    private static async Task<bool> IsHalfRestoredAsync(SavedChannel channel, IBackupSource cluster)
+    {
+        try
+        {
+            var present = new ChannelBackup(cluster, channel);
+            return await present.CaptureAsync() && present.IsHalfRestored;
+        }
+        catch (ChannelNotReadException)
+        {
+            // A channel whose servers are down must not keep the others from being restored.
+            return false;
+        }
     }
 
     private static IEnumerable<StreamRecord> StreamsOf(IEnumerable<SavedChannel> channels) =>

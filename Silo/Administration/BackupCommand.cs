@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
+using System.IO.Pipes;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
+using Microsoft.Win32.SafeHandles;
 
 namespace Bayou.Silo.Administration;
 
@@ -14,6 +16,7 @@ internal sealed class BackupCommand(AdminConsole console)
     public const string Name = "backup";
 
     private const string StandardOutput = "-";
+    private const string NoMatch = "No stream or channel has that name. One of an account is written ACCOUNT/NAME.";
 
     private readonly Argument<string?> _file = new("file")
     {
@@ -68,15 +71,49 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private static bool HasFault(IEnumerable<BackupRemark> remarks) => remarks.Any(static remark => remark.IsFault);
 
+    /// <summary>The console's own stream takes a write for done when the reader of its pipe has ended.</summary>
+    private static Stream OpenStandardOutput()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return Console.OpenStandardOutput();
+        }
+
+        // A pipe's stream never finishes closing a handle that it does not own. The console's writers have a copy of this one.
+        var handle = new SafePipeHandle(preexistingHandle: 1, ownsHandle: true);
+        try
+        {
+            return new AnonymousPipeClientStream(PipeDirection.Out, handle);
+        }
+        catch (IOException)
+        {
+            // It is no pipe, and has to stay open.
+            handle.SetHandleAsInvalid();
+            return Console.OpenStandardOutput();
+        }
+    }
+
+    private bool MayHaveChannels(string file)
+    {
+        try
+        {
+            using var older = console.Files.OpenRead(file);
+            return older.Length > 0 && new BackupReader(older).ReadToEnd().Channels > 0;
+        }
+        catch (IOException exception)
+        {
+            return exception is not FileNotFoundException;
+        }
+    }
+
     /// <summary>Saves the backup, and returns its reader and a line about it.</summary>
-    private (BackupReader Reader, string Line) Save(Stream answer, string file)
+    private (BackupReader Reader, string Line) Save(Stream answer, string file, bool isOfAll)
     {
         if (file == StandardOutput)
         {
-            using var output = Console.OpenStandardOutput();
+            using var output = OpenStandardOutput();
             var reader = new BackupReader(answer, output);
-            reader.ReadToEnd();
-            return (reader, "");
+            return reader.ReadToEnd().Channels > 0 || isOfAll || HasFault(reader.Remarks) ? (reader, "") : throw new IOException(NoMatch);
         }
 
         // If this fails, another backup may be writing the file, so it must stay.
@@ -88,6 +125,7 @@ internal sealed class BackupCommand(AdminConsole console)
             BackupReader reader;
             using (created)
             {
+                console.Files.CopyMode(file, unfinished);
                 reader = new BackupReader(answer, created);
                 saved = reader.ReadToEnd();
                 console.Files.Sync(created);
@@ -95,6 +133,11 @@ internal sealed class BackupCommand(AdminConsole console)
 
             // An older file may have the only copy of what this one lacks.
             var name = HasFault(reader.Remarks) ? file + ".incomplete" : file;
+            if (saved.Channels == 0 && name == file && (!isOfAll || MayHaveChannels(file)))
+            {
+                throw new IOException(isOfAll ? $"There is nothing to save, and an empty backup would replace {file}." : NoMatch);
+            }
+
             console.Files.Replace(unfinished, name);
             var place = name == file ? "" : $" as {name}";
             return (reader, $"Saved{place}. {saved.Noun}: {saved.Channels}, messages: {saved.Messages}, bytes: {saved.Bytes}\n");
@@ -108,11 +151,16 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
+        if (path != StandardOutput && BackupPlace.IsRepository(path, console.Files))
+        {
+            throw new IOException($"{path} is no file. Generations go there with --to.");
+        }
+
         var query = new BackupFileQuery { Channel = parse.GetValue(_channel), Partial = true };
         var (file, refusal) = await client.DownloadAsync(Operations.Backup, query, RemoteBackupSource.PinTimeout, cancellation);
         await using (file ?? throw new ErrorAnswerException(refusal!))
         {
-            var (reader, line) = Save(file, path);
+            var (reader, line) = Save(file, path, isOfAll: query.Channel is null or ChannelPattern.All);
             await console.Output.WriteAsync(line);
             return await ReportAsync(parse, client, reader.TakenAt, reader.Remarks, cancellation);
         }

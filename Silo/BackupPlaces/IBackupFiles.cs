@@ -15,6 +15,11 @@ internal interface IBackupFiles
     /// <summary>Creates a file, or empties it. No other command can open it until the stream is closed.</summary>
     Stream Create(string path);
 
+    /// <summary>Gives a new file the permissions of the one that it will replace, if there is one and files have any.</summary>
+    void CopyMode(string source, string target)
+    {
+    }
+
     /// <summary>Makes durable what was written to a stream from <see cref="Create"/>.</summary>
     void Sync(Stream file);
 

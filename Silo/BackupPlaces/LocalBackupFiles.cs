@@ -14,6 +14,16 @@ internal sealed class LocalBackupFiles : IBackupFiles
 
     public Stream Create(string path) => File.Create(path);
 
+    public void CopyMode(string source, string target)
+    {
+        // Some file systems refuse every change of a mode, and give all files the same. The owner must be able to write over a file that a kill has left.
+        if (!OperatingSystem.IsWindows() && File.Exists(source) && (File.GetUnixFileMode(source) | UnixFileMode.UserWrite) is var mode
+            && mode != File.GetUnixFileMode(target))
+        {
+            File.SetUnixFileMode(target, mode);
+        }
+    }
+
     public void Sync(Stream file) => FileSync.Run((FileStream)file);
 
     public void Replace(string source, string target)

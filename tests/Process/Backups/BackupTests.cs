@@ -63,6 +63,24 @@ public sealed class BackupTests
         Assert.Equal((1, "bayou restore: The file is not a backup of Bayou.\n"), (restored.ExitCode, restored.Output));
     }
 
+    [Fact]
+    public async Task Backup_into_a_pipe_fails_if_its_reader_has_ended()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+
+        // More than a pipe holds.
+        await nats.RequestAsync("S", new byte[900_000]);
+        Assert.Contains("exit code 1", await PipeAsync("true"), StringComparison.Ordinal);
+        Assert.Contains("exit code 0", await PipeAsync($"cat > {directory.File("piped")}"), StringComparison.Ordinal);
+        Assert.StartsWith("Good.", await server.AdministerAsync($"backup --verify {directory.File("piped")}"), StringComparison.Ordinal);
+
+        async Task<string> PipeAsync(string reader) => (await Programs.TryAsync(
+            ["sh", "-c", $"({ServerProgram.Path} backup - --server {server.Monitoring}; echo exit code $? >&2) | {reader}"])).Output;
+    }
+
     /// <summary>A link stands for a mount point, which only root could make.</summary>
     [Fact]
     public async Task Restore_fills_a_volume_in_place_also_after_a_failed_try()

@@ -69,7 +69,8 @@ public sealed class GenerationTests
         await nats.AskJetStreamAsync("STREAM.DELETE.S");
         Assert.Contains("waits for more", await SendAsync(0, empty[..^1]), StringComparison.Ordinal);
         Assert.Contains("Stream S is being restored", await server.AdministerAsync(hourly, exitCode: 1), StringComparison.Ordinal);
-        Assert.True((await nats.RequestAsync("$JS.API.BAYOU.backup", [])).Payload.Length < empty.Length, "A file has the unfinished stream.");
+        Assert.Contains($"as {file}.incomplete. Streams: 0,", await server.AdministerAsync($"backup {file}", exitCode: 1), StringComparison.Ordinal);
+        Assert.Contains("\"error\"", (await nats.RequestAsync("$JS.API.BAYOU.backup", [])).Text, StringComparison.Ordinal);
         Assert.Contains("A portion of the backup is missing", await SendAsync(1, empty[^1..]), StringComparison.Ordinal);
         Assert.Equal(0, (await nats.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
 
