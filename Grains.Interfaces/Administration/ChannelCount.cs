@@ -18,6 +18,9 @@ public sealed record CountedChannel(string Channel, string Stream, bool IsStream
     public string Name => IsStream ? Stream : Channel;
 
     public IReadOnlyList<ReaderCount> Readers => Count?.Readers ?? [];
+
+    /// <summary>The JSON of a stream's configuration; empty for a channel.</summary>
+    public ReadOnlyMemory<byte> Config { get; init; }
 }
 
 /// <summary>The figures in a channel's log.</summary>
@@ -46,6 +49,9 @@ public sealed record ReaderCount
 {
     /// <summary>A reader that has had work for this long without finishing any is stalled.</summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(1);
+
+    /// <summary>Long enough for a slow job or the usual delays between deliveries. The alert for blocked keys has the same time.</summary>
+    public static readonly TimeSpan BlockTime = TimeSpan.FromMinutes(10);
 
     /// <summary>The reader's number in its channel.</summary>
     [Id(0)] public required ulong Number { get; init; }
@@ -86,6 +92,15 @@ public sealed record ReaderCount
 
     /// <summary>Messages that were given up, and still block their keys or wait for their dead letters. Older servers leave it out.</summary>
     [Id(14)] public ulong GivenUp { get; init; }
+
+    /// <summary>The stream or channel that gets its dead letters, with the account before it; null for none. Older servers leave it out.</summary>
+    [Id(15)] public string? DeadLetters { get; init; }
+
+    /// <summary>For how long the key that is blocked longest has waited for one message. Older servers leave it out.</summary>
+    [Id(16)] public TimeSpan BlockedFor { get; init; }
+
+    /// <summary>Whether given-up messages are not settled, or a key has waited for <see cref="BlockTime"/>.</summary>
+    public bool IsStuck => GivenUp > 0 || BlockedFor >= BlockTime;
 
     /// <summary>Older servers leave <see cref="Unfinished"/> out, and count all of it as pending.</summary>
     public bool HasWork => Lag + Pending + Unfinished > 0;

@@ -22,6 +22,12 @@ public sealed record ClusterSummary
 
     /// <summary>Nodes that are presumed alive but did not answer in time. Figures that only they know are missing.</summary>
     public IReadOnlyList<string> Unanswered { get; init; } = [];
+
+    /// <summary>The troubles of each node that has told them, with its name.</summary>
+    public IReadOnlyList<(string Node, ServerTrouble Trouble)> Troubles { get; init; } = [];
+
+    /// <summary>When the last good backup of everything began; null without one.</summary>
+    public DateTimeOffset? BackedUpAt { get; init; }
 }
 
 /// <summary>A group: the metadata, or a channel.</summary>

@@ -9,6 +9,23 @@ public sealed record ServerFacts([property: Id(0)] string[] Tags, [property: Id(
     /// <summary>The numbers of the servers that it hears, with its own; null from a server before 0.5.0.</summary>
     [Id(2)]
     public ulong[]? Heard { get; init; }
+
+    /// <summary>The things that need attention on it; null from a server before 0.5.0.</summary>
+    [Id(3)]
+    public ServerTrouble[]? Troubles { get; init; }
+}
+
+/// <summary>A connection, job or disk of one server that needs attention.</summary>
+/// <param name="Problem">The thing that stands, and why.</param>
+/// <param name="Advice">The next step for an operator.</param>
+/// <param name="Outbox">The stream whose messages wait because of it; null for none.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.ServerTrouble")]
+public sealed record ServerTrouble([property: Id(0)] string Problem, [property: Id(1)] string Advice, [property: Id(2)] string? Outbox = null);
+
+/// <summary>Finds the troubles of the server in this process, without a call to another.</summary>
+public interface IServerTroubles
+{
+    ServerTrouble[] List();
 }
 
 /// <summary>Bytes in a data directory.</summary>

@@ -321,7 +321,10 @@ public sealed partial class ChannelAdministration(
             StreamChannels.IsStream(channel),
             placement.Stream?.Subjects ?? [],
             placement.Replicas.Count,
-            counts.GetValueOrDefault(channel));
+            counts.GetValueOrDefault(channel))
+        {
+            Config = placement.Stream?.Config,
+        };
     }
 
     private sealed record Counting(Task PlacementsChanged, Task<Census> Census);

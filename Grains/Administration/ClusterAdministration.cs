@@ -22,7 +22,7 @@ public sealed partial class ClusterAdministration(
     public bool HasPeers => host.Services.Peers.Current.Silos.Count > 1;
 
     public async Task<ClusterSummary> DescribeAsync(bool withDisks) => host.IsFormed
-        ? (await LookAsync(withDisks)).Summary
+        ? (await LookAsync(withDisks, withTroubles: true)).Summary
         : new ClusterSummary { NodeId = silos.Own };
 
     public Task<AdminResult> TransferAsync(string group, string? to, bool dryRun) => DecideAsync(async (known, summary) =>
@@ -164,7 +164,7 @@ public sealed partial class ClusterAdministration(
         return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"{outcome} {exception.Message}{advice}" };
     }
 
-    private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync(bool withDisks)
+    private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync(bool withDisks, bool withTroubles = false)
     {
         var metadata = await host.Metadata.QueryAsync(machine => machine.Copy());
         foreach (var rename in host.Metadata.Renames(metadata))
@@ -177,7 +177,7 @@ public sealed partial class ClusterAdministration(
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
         var unanswered = new List<string>();
         var asking = silos.AskAsync(
-            alive.Keys.Where(_ => withDisks || host.ZoneTag.Length > 0 || host.AbsentPeers.Count > 0), [],
+            alive.Keys.Where(_ => withDisks || withTroubles || host.ZoneTag.Length > 0 || host.AbsentPeers.Count > 0), [],
             _ => replicas.DescribeServerAsync(withDisks), (_, silo) => silo.DescribeServerAsync(withDisks));
         var answers = await silos.AskAsync(alive.Keys, unanswered, _ => replicas.ReadAsync(), (_, silo) => silo.DescribeReplicasAsync());
         var facts = (await asking).ToDictionary(answer => alive[answer.Key], static answer => answer.Value);
@@ -193,7 +193,7 @@ public sealed partial class ClusterAdministration(
             Zones = metadata.ZonesBy(host.ZoneTag),
             Facts = facts,
         };
-        return (known, ClusterSummarizer.Of(known, addresses.AddressOf, unanswered));
+        return (known, ClusterSummarizer.Of(known, addresses.AddressOf, unanswered) with { BackedUpAt = host.Metadata.Machine.BackedUpAt });
     }
 
     private SiloState StateOf(SiloNumber silo, SiloNumber own) =>

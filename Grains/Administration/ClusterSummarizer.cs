@@ -36,6 +36,7 @@ internal sealed class ClusterSummarizer
                 [picture.MetadataGroup(), .. known.Metadata.Channels.OrderBy(channel => channel.Value.Group)
                     .Select(channel => picture.GroupOf(channel.Key, channel.Value))],
             Unanswered = unanswered,
+            Troubles = [.. from facts in known.Facts from trouble in facts.Value.Troubles ?? [] select (known.NameOf(facts.Key), trouble)],
         };
     }
 

@@ -4,6 +4,7 @@ using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
@@ -16,7 +17,7 @@ namespace Bayou.Grains.Monitoring;
 /// Counts the channels that this silo answers for, with their subscriptions and consumers. Reads the logs, wakes no channel whose figures are as before, and
 /// runs only when metrics or lists ask for it. Any thread.
 /// </summary>
-public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, TimeProvider time)
+public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, TimeProvider time, StreamingOptions? options = null)
 {
     /// <summary>A reading is used again for this many times as long as it took, so that collectors cannot keep a server with many consumers busy.</summary>
     private const int RestFactor = 20;
@@ -67,10 +68,12 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         from channel in channels
         from reader in channel.Readers
         where reader.HasWork
-        let key = ChannelKey.Parse(StreamChannels.IsStream(channel.Channel) ? StreamChannels.StreamOf(channel.Channel) : channel.Channel)
+        let key = KeyOf(channel.Channel)
         let owner = reader.QueueGroup.Length > 0 ? reader.QueueGroup : ChannelKey.Parse(reader.Client).Name
         let name = reader.IsConsumer ? reader.Name : reader.Name.Length > 0 ? $"{owner}/{reader.Name}" : $"{owner}#{reader.Number}"
-        select new Backlog(key.Account, key.Name, name, reader.Lag, reader.Pending, reader.Idle);
+        select new Backlog(key.Account, key.Name, name, reader.Lag, reader.Pending, reader.Idle) { IsStuck = reader.IsStuck };
+
+    private static ChannelKey KeyOf(string channel) => ChannelKey.Parse(StreamChannels.IsStream(channel) ? StreamChannels.StreamOf(channel) : channel);
 
     private async Task<ChannelCount[]> ReadAllAsync()
     {
@@ -78,7 +81,8 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         var (counts, sightings) = (new List<ChannelCount>(), new Dictionary<(GroupId, ulong), ReaderSample>());
         foreach (var turn in host.Answered.GroupBy(static channel => channel.Replica.Worker).SelectMany(static channels => channels.Chunk(ChannelsPerTurn)))
         {
-            var counted = await turn[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(turn, channel => Count(channel, now)));
+            var ordered = new HashSet<(GroupId, ulong)>();
+            var counted = await turn[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(turn, channel => Count(channel, now, ordered)));
             counts.AddRange(counted);
             foreach (var (channel, count) in turn.Zip(counted))
             {
@@ -87,7 +91,12 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
                     if (count.Readers[i] is var reader && reader.HasWork)
                     {
                         var sighting = sightings[(channel.Group, reader.Number)] = await SightAsync(channel, count, reader, begun);
-                        count.Readers[i] = reader with { Lag = sighting.Lag ?? 0, Idle = time.GetElapsedTime(sighting.Since, begun) };
+                        count.Readers[i] = reader with
+                        {
+                            Lag = sighting.Lag ?? 0,
+                            Idle = time.GetElapsedTime(sighting.Since, begun),
+                            BlockedFor = ordered.Contains((channel.Group, reader.Number)) ? await MeasureBlockAsync(channel, reader.Name, now) : default,
+                        };
                     }
                 }
             }
@@ -100,10 +109,15 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     }
 
     /// <summary>On the channel's worker. The lag includes messages that a consumer's filter leaves out.</summary>
-    private static ChannelCount Count(ChannelReplica channel, long now)
+    /// <param name="channel">The channel.</param>
+    /// <param name="now">In Unix nanoseconds.</param>
+    /// <param name="ordered">Gets the consumers that may have blocked keys.</param>
+    private ChannelCount Count(ChannelReplica channel, long now, HashSet<(GroupId, ulong)> ordered)
     {
         var machine = channel.Foresee();
         var readers = machine.Subscriptions.Count + machine.Consumers.Count == 0 ? [] : CountReaders(channel, machine, now);
+        ordered.UnionWith(machine.Consumers.Where(static reader => reader is { Consumer.OrderBy.Length: > 0, Pending.IsEmpty: false })
+            .Where(reader => !(reader.Consumer!.PausedUntil > now)).Select(reader => (channel.Group, reader.Number)));
         return new ChannelCount(channel.Name.Value, machine.MessageCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
         {
             Leader = channel.LeaderName,
@@ -112,13 +126,13 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         };
     }
 
-    private static ReaderCount[] CountReaders(ChannelReplica channel, ChannelStateMachine machine, long now) =>
+    private ReaderCount[] CountReaders(ChannelReplica channel, ChannelStateMachine machine, long now) =>
     [
         .. machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true })
             .Select(reader => CountReader(channel, machine, reader, now)),
     ];
 
-    private static ReaderCount CountReader(ChannelReplica channel, ChannelStateMachine machine, SubscriptionState reader, long now)
+    private ReaderCount CountReader(ChannelReplica channel, ChannelStateMachine machine, SubscriptionState reader, long now)
     {
         // Without letters, a message that was given up waits for nothing. It is pending in the log only so that retention keeps it.
         var givenUp = CountGivenUp(reader);
@@ -136,6 +150,12 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence) + CountHeld(reader),
             Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + givenUp),
             GivenUp = owed,
+            DeadLetters = reader.Consumer switch
+            {
+                null when options is { ChannelPolicies.Count: > 0 } => ChannelPolicyResolver.Resolve(options, channel.Name.Value).DeadLetters?.Value,
+                { DeadLetters: { Length: > 0 } letters } => KeyOf(channel.Name.Value).Beside(letters).ToString(),
+                _ => null,
+            },
             Unfinished = reader.Pending.Count - Math.Min(reader.Pending.Count, givenUp - owed),
             FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
             IsPaused = reader.Consumer?.PausedUntil > now,
@@ -157,19 +177,24 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         var (finished, range) = (reader.LastSent - reader.Unfinished, (reader.LastSent, count.LastSequence, reader.Lag));
         var lag = reader.Filters.Length == 0 || reader.Lag == 0 ? reader.Lag
             : before is { Lag: { } known } && before.Range == range && before.Filters.AsSpan().SequenceEqual(reader.Filters) ? known
-            : await CountMatchesAsync(channel, reader.Name);
+            : (await InspectAsync(channel, reader.Name))?.PendingCount;
         var hasWork = (lag ?? 0) + reader.Unfinished > 0 && !reader.IsPaused;
         var since = hasWork && before is { HasWork: true } && before.Finished == finished ? before.Since : now;
         return new ReaderSample(range, reader.Filters, lag, finished, hasWork, since);
     }
 
-    /// <summary>Only a leader knows which messages match a filter; null without one.</summary>
-    private async Task<ulong?> CountMatchesAsync(ChannelReplica channel, string consumer)
+    private async Task<TimeSpan> MeasureBlockAsync(ChannelReplica channel, string consumer, long now) =>
+        await InspectAsync(channel, consumer) is { Order.Blocked: [var longest, ..] }
+            ? TimeSpan.FromTicks(Math.Max(0, now - longest.Since) / TimeSpan.NanosecondsPerTick)
+            : default;
+
+    /// <summary>Only a leader knows which messages match a filter, and which keys are blocked; null without one.</summary>
+    private async Task<ConsumerStats?> InspectAsync(ChannelReplica channel, string consumer)
     {
         try
         {
             return channel.IsLeading && deliveries.ConsumersOf(channel.Group) is { } consumers && await consumers.InspectAsync(consumer) is [var stats]
-                ? stats.PendingCount
+                ? stats
                 : null;
         }
         catch (ReplicaUnavailableException)
@@ -197,4 +222,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
 public sealed record Backlog(string Account, string Stream, string Consumer, ulong Lag, ulong Pending, TimeSpan Idle)
 {
     public bool IsStalled => Idle >= ReaderCount.StallTime;
+
+    /// <inheritdoc cref="ReaderCount.IsStuck"/>
+    public bool IsStuck { get; init; }
 }

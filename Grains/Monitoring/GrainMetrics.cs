@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Replication.Peers;
@@ -24,6 +25,9 @@ public sealed class GrainMetrics
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.streams", () => host.Registry.PlacementCount, "{stream}", "Streams of the cluster, those of NATS Streaming included.");
         meter.CreateObservableUpDownCounter("bayou.streaming.streams.led", () => host.Services.Led.Value, "{stream}", "Streams that this server leads.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.streams.underreplicated", () => host.Registry.Placements.Count(channel => LacksReplica(channel.Value)), "{stream}",
+            "Streams with a replica on a server that is down, or with one on this server that is missing, damaged or stopped.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.channels", () => host.Registry.PlacementCount, "{channel}", "The earlier name of bayou.streaming.streams.");
         meter.CreateObservableUpDownCounter(
@@ -58,6 +62,9 @@ public sealed class GrainMetrics
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.consumers.stalled", () => census.LastBacklogs.Count(static backlog => backlog.IsStalled), "{consumer}",
             "Subscriptions and consumers that have messages left, and have finished none for a minute.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.consumers.stuck", () => census.LastBacklogs.Count(static backlog => backlog.IsStuck), "{consumer}",
+            "Consumers with a key that has waited for ten minutes, or with given-up messages that block keys or wait for their dead letters.");
         meter.CreateObservableUpDownCounter("bayou.streaming.peers", () => Peers().Count(), "{server}", "Other servers of the cluster.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.peers.alive", () => Peers()
@@ -75,6 +82,15 @@ public sealed class GrainMetrics
     {
         var known = _host.Services.Peers.Current;
         return known.Silos.Keys.Where(silo => silo != known.Own);
+    }
+
+    private bool LacksReplica(ChannelPlacement placement)
+    {
+        var own = _host.Services.Peers.Current.Own;
+        return placement.Replicas.Select(static replica => new ReplicaId(replica).Silo).Any(silo => silo == own
+            ? _host.FindChannel(placement.Group) is null or { IsStopped: true } or { Room.AwaitsRoom: true }
+                or { Replica: { IsDamaged: true } or { IsRetired: true } }
+            : !_host.Services.Liveness.IsAlive(silo));
     }
 
     private int CountLeaderless() =>

@@ -8,10 +8,18 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>Describes the replicas of this silo.</summary>
-public sealed class ReplicaReader(ReplicaHost host)
+public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = null)
 {
     /// <summary>The disk costs a look at the length of each file.</summary>
-    public Task<ServerFacts> DescribeServerAsync(bool withDisk) => host.Services.Scheduler.ReadAsync(() => new ServerFacts(
+    public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with { Troubles = troubles?.List() };
+
+    public async Task<IReadOnlyList<ReplicaStats>> ReadAsync()
+    {
+        var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.ReadAsync(() => worker.Replicas.Select(Describe).ToList())));
+        return [.. perWorker.SelectMany(replicas => replicas).OrderBy(replica => replica.Group)];
+    }
+
+    private Task<ServerFacts> ReadFactsAsync(bool withDisk) => host.Services.Scheduler.ReadAsync(() => new ServerFacts(
         [.. host.Tags],
         withDisk && host.Services.Store.Files is { } files && files.MeasureFiles() is var sizes
             ? new DiskUsage(sizes.Messages, sizes.Journal, sizes.Ballast, sizes.Other, files.FreeBytes)
@@ -19,12 +27,6 @@ public sealed class ReplicaReader(ReplicaHost host)
     {
         Heard = [.. host.Services.Peers.Current.Silos.Keys.Where(IsHeard).Select(static silo => silo.Value).Order()],
     });
-
-    public async Task<IReadOnlyList<ReplicaStats>> ReadAsync()
-    {
-        var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.ReadAsync(() => worker.Replicas.Select(Describe).ToList())));
-        return [.. perWorker.SelectMany(replicas => replicas).OrderBy(replica => replica.Group)];
-    }
 
     private bool IsHeard(SiloNumber silo) => silo == host.Services.Peers.Current.Own || host.Services.Liveness.IsAlive(silo);
 

@@ -27,7 +27,7 @@ internal static class AdminTables
         var counts = cluster.GetProperty("groups");
         return $"{table}\n{Text(counts, "total")} groups: {Text(counts, "without_quorum")} without quorum, {Text(counts, "without_leader")} without leader, "
             + $"{Text(counts, "under_replicated")} under-replicated, {Text(counts, "moving")} moving, {Text(counts, "damaged")} damaged\n"
-            + Stopped(counts) + Hints(counts) + Troubles(cluster) + Zones(cluster) + Disks(cluster) + Unanswered(cluster);
+            + Stopped(counts) + Zones(cluster) + Disks(cluster) + Unanswered(cluster) + Troubles(cluster);
     }
 
     private static string Hints(JsonElement counts)
@@ -37,10 +37,21 @@ internal static class AdminTables
             .Select(static state => $"See \"bayou cluster groups --state {state.State}\" for these groups and their servers\n"));
     }
 
-    private static string Troubles(JsonElement cluster) => cluster.TryGetProperty("troubles", out var troubles)
-        ? $"\nOn {Text(cluster, "node_id")}:\n"
-            + string.Concat(troubles.EnumerateArray().Select(static trouble => $"- {Text(trouble, "problem")}\n  To do: {Text(trouble, "advice")}\n"))
-        : "";
+    /// <summary>A server before 0.5.0 has no such list, so it cannot be said to be well.</summary>
+    private static string Troubles(JsonElement cluster)
+    {
+        if (!cluster.TryGetProperty("troubles", out var troubles))
+        {
+            return Hints(cluster.GetProperty("groups"));
+        }
+
+        var backup = cluster.TryGetProperty("backed_up_at", out var time) ? TextOf(time) : "none";
+        return $"\nLast backup of everything: {backup}\n" + (troubles.GetArrayLength() == 0 ? "All well.\n" : "Needs attention:\n")
+            + string.Concat(troubles.EnumerateArray().Select(static one => $"- {Place(one)}{Text(one, "problem")}\n  To do: {Text(one, "advice")}\n"));
+
+        static string Place(JsonElement trouble) =>
+            trouble.TryGetProperty("servers", out var servers) ? $"on {string.Join(", ", servers.EnumerateArray().Select(TextOf))}: " : "";
+    }
 
     private static string Zones(JsonElement cluster)
     {

@@ -34,7 +34,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     }
 
     private Command Status() => console.Read(
-        new Command("status", "Show the nodes of the cluster, and the number of groups that need attention"),
+        new Command("status", "Show the nodes of the cluster, and all that needs attention"),
         Operations.ShowCluster,
         static _ => new() { Disk = true },
         AdminTables.Cluster);

@@ -13,6 +13,9 @@ groups:
         for: 1m
       - alert: BayouStreamStopped
         expr: bayou_streaming_replicas_stopped > 0
+      - alert: BayouTooFewReplicas
+        expr: bayou_streaming_streams_underreplicated > 0
+        for: 10m
       - alert: BayouJobStands
         expr: bayou_jobs_standing > 0
         for: 10m
@@ -49,6 +52,12 @@ groups:
         for: 10m
       - alert: BayouMessagesAbandoned
         expr: increase(bayou_streaming_messages_abandoned_total[10m]) > 0
+      - alert: BayouConsumersStuck
+        expr: bayou_streaming_consumers_stuck > 0
+        for: 5m
+      - alert: BayouDeadLettersStored
+        expr: jetstream_stream_num_dead_letters > 0
+        for: 1h
       - alert: BayouDeadLettersWait
         expr: jetstream_consumer_num_unstored_dead_letters > 0
         for: 5m

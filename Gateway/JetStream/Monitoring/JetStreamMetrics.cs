@@ -71,12 +71,17 @@ internal static class JetStreamMetrics
         var server = $"{Label("server_id", report.ServerId)},{Label("server_name", serverName)}";
         var streams = (report.AccountDetails ?? []).SelectMany(account => (account.StreamDetail ?? []).Select(stream =>
             (Item: stream, Labels: $"{server},{Label("account", account.Name)},{Label("stream_name", stream.Name)}"))).ToList();
+        var letterBoxes = (report.AccountDetails ?? []).SelectMany(static account => FindLetterBoxes(account.StreamDetail ?? []))
+            .ToHashSet(ReferenceEqualityComparer.Instance);
         Write(text, OfServer, [(report, server)]);
         Write(text, OfStreams, streams);
         Write(text, OfSources, [.. streams.SelectMany(static stream => (stream.Item.Sources ?? []).Select(source =>
             (source, $"{stream.Labels},{Label("source_name", source.Name)}")))]);
         PrometheusText.WriteGauge(text, "jetstream_stream_job_standing", "1 for each job of the stream that makes no progress.",
             streams.SelectMany(static stream => LabelStandingJobs(stream.Item).Select(job => ($"{stream.Labels},{job}", (double?)1))));
+        PrometheusText.WriteGauge(
+            text, "jetstream_stream_num_dead_letters", "Messages in a stream for dead letters that has no consumer and allows deletes.",
+            streams.Select(stream => (stream.Labels, letterBoxes.Contains(stream.Item) ? stream.Item.State.Messages : (double?)null)));
         var consumers = streams.SelectMany(static stream => (stream.Item.ConsumerDetail ?? []).Select(consumer =>
             (Item: consumer, Labels: $"{stream.Labels},{Label("consumer_name", consumer.Name)}"))).ToList();
         Write(text, OfConsumers, consumers);
@@ -93,6 +98,14 @@ internal static class JetStreamMetrics
         {
             PrometheusText.WriteGauge(text, $"jetstream_{name}", help, items.Select(one => (one.Labels, read(one.Item))));
         }
+    }
+
+    /// <summary>The streams of an account whose letters wait for an operator, by the rule of <c>bayou cluster status</c>.</summary>
+    private static IEnumerable<StreamDetail> FindLetterBoxes(IReadOnlyList<StreamDetail> streams)
+    {
+        var names = streams.SelectMany(static stream => stream.ConsumerDetail ?? []).Select(static consumer => consumer.DeadLetters?.Stream)
+            .ToHashSet(StringComparer.Ordinal);
+        return streams.Where(stream => names.Contains(stream.Name) && stream.State.ConsumerCount == 0 && stream.Config is not { DenyDelete: true });
     }
 
     /// <summary>The labels of each reason in a stream's info. Two sources with the same name and reason make one series.</summary>

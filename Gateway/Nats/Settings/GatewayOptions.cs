@@ -89,6 +89,12 @@ public sealed record GatewayOptions
     /// </summary>
     public int MaxSilentCallers { get; init; }
 
+    /// <summary>
+    /// The age from which the last backup of everything needs attention (<c>bayou { max_backup_age }</c>); zero for never. Default null: two hours, once there
+    /// has been a backup.
+    /// </summary>
+    public TimeSpan? MaxBackupAge { get; init; }
+
     /// <summary>Clients that may be connected at once. Some sockets are kept free for other servers and for monitoring.</summary>
     internal int MaxClients => Math.Clamp(MaxConnections, 0, MaxSockets - Math.Min(SocketsForOthers, MaxSockets / 4));
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -19,6 +20,7 @@ public static class AdministrationEndpoints
     public static IServiceCollection AddAdministration(this IServiceCollection services) => services
         .AddSingleton<JetStreamCalls>()
         .AddSingleton<AdministrationResponder>()
+        .AddSingleton<IServerTroubles, ServerTroubles>()
         .AddSingleton<LocalPages>()
         .AddSingleton<IPageService>(static provider => provider.GetRequiredService<LocalPages>());
 

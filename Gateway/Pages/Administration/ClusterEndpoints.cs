@@ -1,14 +1,14 @@
-using Bayou.Gateway.Peers.Leaves;
-using Bayou.Gateway.Peers.SuperClusters;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Bayou.Records.Jobs;
+using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for the cluster and its groups.</summary>
 internal sealed class ClusterEndpoints(
-    IClusterAdministration administration, StandingJobs? jobs = null, HubConnections? hubs = null, SuperClusterMesh? mesh = null)
+    IClusterAdministration administration, IChannelAdministration channels, CurrentSettings settings, TimeProvider time,
+    IStreamAdministration? jetStream = null)
 {
     public Task<AdminResult> TransferAsync(ActionRequest request) =>
         administration.TransferAsync(request.Group?.ToString() ?? throw AdminRefusedException.Lacks("group"), request.To, request.DryRun);
@@ -23,7 +23,10 @@ internal sealed class ClusterEndpoints(
 
     public async Task<ClusterReport> ReadClusterAsync(ClusterQuery query)
     {
+        // Both ask all servers at once, so one that is silent is waited for once.
+        var counting = TryCountAsync();
         var cluster = await administration.DescribeAsync(withDisks: query.Disk);
+        var census = await counting ?? new Census([], [cluster.NodeId]);
         return new ClusterReport
         {
             NodeId = cluster.NodeId,
@@ -33,7 +36,13 @@ internal sealed class ClusterEndpoints(
             Silos = cluster.Silos,
             Groups = GroupCounts.Of(cluster.Groups),
             ZoneRisks = ZoneRisk.Of(cluster.Groups),
-            Troubles = Trouble.ListOf(hubs, mesh, jobs?.List() ?? []),
+            Troubles =
+            [
+                .. Troubles.OfCluster(cluster, census), .. Troubles.OfServers(cluster, census), .. Troubles.OfRegions(jetStream?.ListHomes() ?? []),
+                .. Troubles.OfReaders(census), .. Troubles.OfLetters(census),
+                .. Troubles.OfBackups(cluster, settings.Options.MaxBackupAge, time.GetUtcNow()),
+            ],
+            BackedUpAt = cluster.BackedUpAt,
             Unanswered = cluster.Unanswered,
         };
     }
@@ -53,6 +62,19 @@ internal sealed class ClusterEndpoints(
             Groups = page,
             Unanswered = cluster.Unanswered,
         };
+    }
+
+    /// <summary>Null if this server's own count is late. The page of the cluster is needed most when streams do not answer.</summary>
+    private async Task<Census?> TryCountAsync()
+    {
+        try
+        {
+            return await channels.CountAsync().WaitAsync(1.5 * CallTimes.Of(time).StepTimeout, time);
+        }
+        catch (Exception exception) when (exception is TimeoutException || AdministrationResponder.IsOutOfReach(exception))
+        {
+            return null;
+        }
     }
 
     private static string NodeOf(ActionRequest request) => request.NodeId ?? throw AdminRefusedException.Lacks("node_id");

@@ -24,8 +24,11 @@ internal sealed record ClusterReport : Report
     /// <summary>The zones whose loss would stop something.</summary>
     public required IReadOnlyList<ZoneRisk> ZoneRisks { get; init; }
 
-    /// <summary>The remotes, regions and jobs that stand on the answering server; missing if there are none.</summary>
-    public IReadOnlyList<Trouble>? Troubles { get; init; }
+    /// <summary>All that needs attention in the cluster; empty if all is well.</summary>
+    public required IReadOnlyList<Trouble> Troubles { get; init; }
+
+    /// <summary>When the last good backup of everything began; missing without one.</summary>
+    public DateTimeOffset? BackedUpAt { get; init; }
 
     /// <summary>Nodes that did not answer in time; data that only they have is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }

@@ -12,7 +12,7 @@ internal sealed class ListEndpoints(
     {
         var all = (await channels.CountAsync()).Channels.Where(channel => query.Shows(ChannelKey.Parse(channel.Channel).Account)).ToList();
         var readers = all.SelectMany(static channel => channel.Readers).ToList();
-        var stuck = all.SelectMany(static channel => channel.Readers.Where(static reader => reader.GivenUp > 0)
+        var stuck = all.SelectMany(static channel => channel.Readers.Where(static reader => reader.IsStuck)
             .Select(reader => ConsumerOverview.Of(channel, reader))).ToList();
         return new SummaryReport
         {

@@ -203,7 +203,7 @@ internal sealed record SummaryReport : Report
 
     public required int StalledSubscriptions { get; init; }
 
-    /// <summary>Consumers with given-up messages that block their keys or wait for their dead letters.</summary>
+    /// <summary>Consumers with keys that are blocked for long, or with given-up messages that wait for their dead letters.</summary>
     public required int StuckConsumers { get; init; }
 
     /// <summary>The first of the stuck consumers by name; null without one.</summary>

@@ -10,11 +10,11 @@ import * as list from "./list.js";
 import * as messages from "./messages.js";
 import { read } from "./server.js";
 import { leaves } from "./leaves.js";
-import { regions, regionTroubles } from "./regions.js";
-import { alarm, servers, troubles } from "./servers.js";
+import { regions } from "./regions.js";
+import { alarm, servers } from "./servers.js";
 import { consumer, consumers, stream, streams } from "./streams.js";
 import { show, showBelow, showFacts } from "./table.js";
-import { number, path, plain, size } from "./text.js";
+import { moment, number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
 const samples = 720;
@@ -28,8 +28,7 @@ const interval = () => isLarge() ? 5000 : 2000;
 const clusterInterval = 60000;
 
 let summary;
-// Null once the server has said that it is not part of a super-cluster.
-let superCluster;
+let lastBackup;
 let cluster = { time: -Infinity };
 let view = {};
 let turns = 0;
@@ -61,41 +60,36 @@ function address() {
 }
 
 function readCluster() {
-  const isDue = !isLarge() || view === servers || summary.absent || summary.unavailable > 0 || cluster.wasIll;
+  const isIll = summary?.absent || summary?.unavailable + summary?.stalled_consumers + summary?.stalled_subscriptions + summary?.stuck_consumers > 0;
+  const isDue = !isLarge() || view === servers || isIll || cluster.wasIll;
   if (isDue || performance.now() - cluster.time > clusterInterval) {
     const next = cluster = { time: performance.now(), answer: read("/bayou/cluster"), wasIll: true };
-    next.answer.then(answer => next.wasIll = troubles(answer, noun()).length > 0, () => next.wasIll = true);
+    next.answer.then(answer => next.wasIll = answer.troubles.length > 0, () => next.wasIll = true);
   }
   return cluster.answer;
 }
 
 // The link leads to the page that has the reason and the buttons for a repair.
-function stuckConsumer() {
-  const first = summary?.first_stuck;
-  if (!first) return [];
-  const others = summary.stuck_consumers > 1 ? ` and ${number(summary.stuck_consumers - 1)} more` : "";
-  return [Object.assign(document.createElement("a"), {
-    href: path("consumers", first.stream, first.name),
-    textContent: plain(`given-up messages block keys or wait for dead letters at consumer ${first.name} of ${first.stream}${others} (open it for the repair)`),
-  })];
+function entry({ problem, advice, servers, page }) {
+  const item = document.createElement("li");
+  const textContent = plain(`${servers ? `on ${servers.join(", ")}: ` : ""}${problem}`);
+  item.append(Object.assign(document.createElement(page ? "a" : "span"), { textContent }, page && { href: path(...page) }));
+  if (advice) item.append(" ", Object.assign(document.createElement("span"), { className: "advice", textContent: plain(`To do: ${advice}`) }));
+  return item;
 }
 
-// The line is changed only if it says something new, or a screen reader would read it out again.
+// The server decides what needs attention. The text is changed only if it says something new, or a screen reader would read it out again.
 function say(state, failures) {
-  const stalled = [[summary?.stalled_consumers, "consumer"], [summary?.stalled_subscriptions, "subscription"]].filter(([count]) => count > 0);
-  const problems = [
-    ...stuckConsumer(), ...new Set([...state ? troubles(state, noun()) : [], ...superCluster ? regionTroubles(superCluster) : [], ...failures]),
-  ];
-  const isWell = problems.length + stalled.length === 0;
-  const well = state?.servers.length > 1 ? `${state.servers.length} servers, all well` : "all well";
-  const parts = isWell ? [well] : [...stalled.map(([count, kind]) => Object.assign(document.createElement("a"), {
-    href: `#${kind}s`,
-    textContent: `${number(count)} ${kind}${count > 1 ? "s are" : " is"} stalled`,
-  })), ...problems];
-  const line = document.createElement("p");
-  line.append(summary && !hasOnlyStreams() ? `${summary.cluster_id}: ` : "", ...parts.flatMap(part => [" · ", part]).slice(1));
-  if ($("health").textContent !== line.textContent) $("health").replaceChildren(...line.childNodes);
-  $("health").className = isWell ? "" : "trouble";
+  const advice = "check that this server runs, or open the dashboard of another";
+  const troubles = [...state?.troubles ?? [], ...[...new Set(failures)].map(problem => ({ problem, advice }))];
+  const words = troubles.length > 0 ? `${number(troubles.length)} ${troubles.length > 1 ? "things need" : "thing needs"} attention`
+    : state?.servers.length > 1 ? `${state.servers.length} servers, all well` : "all well";
+  const [line, list, next] = ["p", "ul", "div"].map(tag => document.createElement(tag));
+  line.append(summary && !hasOnlyStreams() ? `${summary.cluster_id}: ` : "", words);
+  list.append(...troubles.map(entry));
+  next.append(line, list);
+  if ($("health").textContent !== next.textContent) $("health").replaceChildren(line, list);
+  $("health").className = troubles.length > 0 ? "trouble" : "";
 }
 
 function showTotals() {
@@ -103,7 +97,7 @@ function showTotals() {
   showFacts($("totals"), [
     ["Streams", known(summary?.streams)], ["Consumers", known(summary?.consumers)],
     ...hasOnlyStreams() ? [] : [["Channels", known(summary?.channels)], ["Subscriptions to channels", known(summary?.subscriptions)]],
-    ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)],
+    ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)], ["Last backup", lastBackup ?? "?"],
   ]);
   $("tabs").querySelector('[href="#channels"]').hidden = hasOnlyStreams() && summary.streams > 0;
 }
@@ -118,12 +112,14 @@ async function refresh() {
   await Promise.all([
     state.then(answer => alarm(answer, noun())),
     attempt(read("/bayou/summary")).then(answer => { summary = answer; showTotals(); }),
-    superCluster !== null && attempt(read("/bayou/regions").then(answer => superCluster = answer.name ? answer : null)),
     $("figures").offsetParent && attempt(read("/page/rates").then(rates => draw($("rate"), rates, samples))),
     view.load?.(state).then(showIt => turn === turns && showIt(), failure => turn === turns && showFailure(failure)),
   ]);
   if (turn !== turns) return;
-  say(await state, failures);
+  const answer = await state;
+  say(answer, failures);
+  lastBackup = answer && (answer.backed_up_at ? moment(answer.backed_up_at).slice(0, 16) : "none");
+  showTotals();
   schedule();
 }
 

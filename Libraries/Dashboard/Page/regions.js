@@ -49,8 +49,3 @@ export const regions = {
     };
   },
 };
-
-/** Conflicts between regions. Those that are out of reach are among the troubles of the cluster. */
-export const regionTroubles = page => [
-  ...page.conflicts > 0 ? [`${number(page.conflicts)} streams share a name or subjects across regions (see Regions)`] : [],
-];

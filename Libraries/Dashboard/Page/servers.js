@@ -38,15 +38,3 @@ export function alarm(cluster, noun) {
   if ($("alarm").textContent !== text) $("alarm").textContent = text;
   $("alarm").hidden = text === "";
 }
-
-/** What is wrong with the cluster and with the connections and jobs of this server, each with what to do. */
-export const troubles = ({ servers, groups, troubles = [] }, noun) => [
-  ...[
-    [servers.filter(server => server.state !== "alive").length, "servers away", "start them, or remove those that are lost"],
-    [groups.without_quorum, `${noun} without a majority`, "start their servers"],
-    [groups.under_replicated, `${noun} with too few replicas`, "see bayou cluster groups --state under_replicated"],
-    [groups.damaged, `${noun} with damage`, "see bayou cluster groups --state damaged"],
-    [groups.stopped, `${noun} stopped by a fault`, "see bayou cluster groups --state stopped"],
-  ].filter(([count]) => count > 0).map(([count, what, advice]) => `${number(count)} ${what} (${advice})`),
-  ...troubles.map(trouble => plain(`${trouble.problem} (${trouble.advice})`)),
-];

@@ -5,8 +5,9 @@ import { address, browser, errors, look, page, row } from "./browser.mjs";
 const line = region => page.locator("#lines tbody tr", { hasText: new RegExp(`^${region}`) });
 
 await page.goto(address);
-await page.getByRole("status").getByText(/region north is out of reach.* · 2 streams share a name or subjects across regions/).waitFor();
-await page.getByRole("link", { name: "Regions" }).click();
+await page.getByRole("status").getByText(/region north is out of reach/).waitFor();
+await page.getByRole("status").getByText("2 streams share a name or subjects across regions").waitFor();
+await page.getByRole("link", { name: "Regions", exact: true }).click();
 await line("east").getByText("this region").waitFor();
 await line("west").getByText(/^[\d.,]+ ms$/).waitFor();
 await line("west").getByText("west0").waitFor();

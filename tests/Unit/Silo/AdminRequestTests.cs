@@ -36,15 +36,16 @@ public sealed class AdminRequestTests
             """{"owner":"ann","bayou.order_by":"tokens:2","bayou.dead_letters":"DEAD"}""", Assert.Single(_posted)["config"]!["metadata"]!.ToJsonString());
     }
 
-    [Fact]
-    public async Task Status_NamesTroublesAndWhatToDo()
+    [Theory]
+    [InlineData(""", "troubles": [{"problem": "the hub is away", "advice": "start it", "servers": ["b"]}]""", "- on b: the hub is away\n  To do: start it\n")]
+    [InlineData(""", "troubles": []""", "Last backup of everything: none\nAll well.\n")]
+    [InlineData("", "--state under_replicated\" for these groups and their servers\n")]
+    public async Task Status_EndsWithTroublesAndWhatToDo(string troubles, string end)
     {
-        var (_, text) = await RunAsync("cluster status", """
-            {"formed": true, "node_id": "a", "silos": [], "unanswered": [], "groups": {"without_quorum": 0, "under_replicated": 2, "damaged": 0},
-             "troubles": [{"problem": "the hub is away", "advice": "start it"}]}
+        var (_, text) = await RunAsync("cluster status", $$"""
+            {"formed": true, "node_id": "a", "silos": [], "unanswered": [], "groups": {"without_quorum": 0, "under_replicated": 2, "damaged": 0} {{troubles}} }
             """);
-        Assert.Contains("--state under_replicated", text, StringComparison.Ordinal);
-        Assert.Contains("On a:\n- the hub is away\n  To do: start it\n", text, StringComparison.Ordinal);
+        Assert.EndsWith(end, text, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -248,7 +248,7 @@ public sealed class OptionKeyTests
         [
             "accounts.default_permissions.allow_responses.expires", "accounts.exports.threshold", "accounts.users.permissions.allow_responses.expires",
             "authorization.default_permissions.allow_responses.expires", "authorization.users.permissions.allow_responses.expires",
-            "jetstream.limits.duplicate_window", "mqtt.max_session_expiry", "resolver.interval", "resolver.ttl",
+            "bayou.max_backup_age", "jetstream.limits.duplicate_window", "mqtt.max_session_expiry", "resolver.interval", "resolver.ttl",
         ];
         string[] tried =
         [

@@ -52,6 +52,7 @@ public sealed class SettingsWorkload(World world) : Workload(world)
         ("streaming.store_limits.max_inactivity", ["24h"]),
         ("bayou.replicas", [1, 5]),
         ("bayou.max_silent_callers", [64]),
+        ("bayou.max_backup_age", ["26h"]),
         ("bayou.request_timeout", ["3s", "15s"]),
         ("bayou.calls.timeout", ["8s", "12s"]),
         ("bayou.calls.link_timeout", ["500ms", "3s"]),

@@ -33,7 +33,7 @@ internal static class ChannelPolicySchema
             .Means(
                 "Deliveries of a message to a subscription or queue group before it is [given up](../programs/delivery.md#dead-letters); 0 is no limit.", "0"),
         Option.String<ChannelPolicy>("dead_letters", (policy, value) => policy with { DeadLetters = value.Length == 0 ? null : new ChannelName(value) })
-            .Means("Channel that receives a copy of each message that is given up. Needs `max_deliveries`."));
+            .Means("Channel that receives each message that is given up. Needs `max_deliveries`."));
 
     public static ServerOptions ReadChannels(ServerOptions options, ConfigEntry entry, SchemaReader reader) => options with
     {

@@ -39,6 +39,10 @@ internal static class RootSchema
         Option.Block<ServerOptions>("dashboard_viewer", Viewer, (o, entry, reader) =>
                 o with { Gateway = o.Gateway with { DashboardViewer = reader.ReadBlock(Viewer, entry, "dashboard_viewer", new DashboardViewer()) } })
             .Means("A login for the dashboard that [may only look](../operate/dashboard.md#from-other-machines)."),
+        Option.Duration<ServerOptions>("max_backup_age", (o, value) => o with { Gateway = o.Gateway with { MaxBackupAge = value } })
+            .Means("Age from which the last backup [needs attention](../operate/dashboard.md#what-all-well-means), and so does the lack of one; 0 is "
+                + "never. Without it: two hours, once there has been a backup.")
+            .Reloads("Gateway.MaxBackupAge"),
         Option.Checked<ServerOptions>("duplicate_clients", OptionType.String, SetDuplicateClients)
             .Means("For a client whose id is taken: `ask` refuses it if the other client answers, as NATS Streaming does; `replace` closes the "
                 + "other client.", "ask"),

@@ -1,0 +1,62 @@
+using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Peers.SuperClusters;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Jobs;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Lists this server's remotes without a connection, its regions out of reach, its jobs that stand, and its disk if that is full.</summary>
+/// <param name="services">Asked late, since the connections are built on the services that use this class.</param>
+internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles
+{
+    private const int MaxJobs = 10;
+
+    public ServerTrouble[] List()
+    {
+        var jobs = services.GetService<StandingJobs>()?.List() ?? [];
+        List<ServerTrouble> troubles =
+        [
+            .. (services.GetService<HubConnections>()?.Disconnected ?? []).Select(static absent => new ServerTrouble(
+                $"the hub {absent.Remote} is not connected: {absent.Reason.Replace($"{absent.Remote}: ", "", StringComparison.Ordinal)}",
+                "check that the hub runs, and the address and login of the remote",
+                absent.Remote.Forward is null ? null : HubConnections.JobOf(absent.Remote).Stream)),
+            .. (services.GetService<SuperClusterMesh>()?.Clusters ?? []).Where(static cluster => !cluster.IsInReach).Select(static cluster => new ServerTrouble(
+                $"region {cluster.Name} is out of reach{(cluster.Problem is null ? "" : $": {cluster.Problem}")}",
+                "check that its servers run, and that their gateway ports can be reached")),
+            .. jobs.Take(MaxJobs).Select(Of),
+        ];
+        if (jobs.Count > MaxJobs)
+        {
+            troubles.Add(new($"{ConfigChanges.Count(jobs.Count, "job")} stand in all", "/healthz?details=true of that server lists them"));
+        }
+
+        if (services.GetService<IServerReplicas>() is { IsShortOfSpace: true })
+        {
+            troubles.Add(new("the disk is nearly full", "purge a large stream, lower its limits, or enlarge the disk"));
+        }
+
+        return [.. troubles];
+    }
+
+    private static ServerTrouble Of(StandingJob job)
+    {
+        var key = ChannelKey.Parse(job.Key.Stream);
+        var stream = key.Name != JobKey.All ? job.Key.Stream : job.Key.Kind == JobKind.ChannelMigration ? "all channels" : $"account {key.Account}";
+        var (subject, advice) = job.Key.Kind switch
+        {
+            JobKind.Mirror => ($"the mirror {stream}", "check that its origin exists and can be reached, and that the mirror has room"),
+            JobKind.Source => (
+                job.Peer is null ? $"a source of {stream}" : $"the source {job.Peer} of {stream}",
+                "check that the origin exists and can be reached, and that the stream has room"),
+            JobKind.Move => ($"the move of {stream}", "check that the other cluster can be reached and has room"),
+            JobKind.StreamMigration or JobKind.ChannelMigration => ($"the live migration of {stream}", "check the old server, and see \"bayou mirror status\""),
+            JobKind.Outbox => ($"the outbox {stream}", "check that the hub has a stream with room for the subject, and permits it"),
+            JobKind.Growth => ($"the growth of {stream}", "check that all servers run, and that the account has room for more replicas"),
+            _ => ($"a job of {stream}", "see the log of that server"),
+        };
+        return new($"{subject} stands: {job.Reason}", advice);
+    }
+}

@@ -1,0 +1,73 @@
+using System.Text;
+using Bayou.Gateway.Pages.Administration;
+using Bayou.Grains.Interfaces.Administration;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Administration;
+
+/// <summary>The rules by which a cluster is well or not.</summary>
+public sealed class TroublesTests
+{
+    private static readonly ReaderCount Shop = new() { Number = 1, Name = "shop", IsConsumer = true, DeadLetters = "DEAD" };
+
+    private static readonly ClusterSummary Three = new()
+    {
+        NodeId = "a",
+        Formed = true,
+        Silos = [.. "abc".Select(static name => new SiloSummary { Number = name, NodeId = $"{name}", State = SiloState.Alive })],
+    };
+
+    [Theory]
+    [InlineData(null, null, "")]
+    [InlineData(null, 26, "there has been no backup of everything")]
+    [InlineData(1, null, "")]
+    [InlineData(3, null, "the last backup began 3 hours ago")]
+    [InlineData(3, 26, "")]
+    [InlineData(3, 0, "")]
+    [InlineData(-1, null, "")]
+    public void Backup_IsMissedOnceThereWasOne_OrOneIsExpected(int? age, int? limit, string expected)
+    {
+        var (now, hour) = (DateTimeOffset.UnixEpoch.AddYears(60), TimeSpan.FromHours(1));
+        Assert.Equal(expected, Join(Troubles.OfBackups(Three with { BackedUpAt = now - (age * hour) }, limit * hour, now)));
+    }
+
+    [Fact]
+    public void SilentServer_AndTooFewReplicas_AreNotWell()
+    {
+        var cluster = Three with { Groups = [new() { Group = 1, Channel = "*S", Stream = "S", Quorum = true, UnderReplicated = true }] };
+        Assert.Empty(Troubles.OfCluster(Three, new Census([], [])));
+        Assert.Equal(
+            "server c is not answering, so this list may lack something|S has too few replicas", Join(Troubles.OfCluster(cluster, new Census([], ["c"]))));
+    }
+
+    [Fact]
+    public void HubOfTwoServers_IsOneEntry_WithTheMessagesThatWait()
+    {
+        var hub = new ServerTrouble("the hub is away", "start it", "$FORWARD");
+        var trouble = Assert.Single(Troubles.OfServers(Three with { Troubles = [("c", hub), ("b", hub)] }, new Census([Stream("$FORWARD", 2)], [])));
+        Assert.Equal("the hub is away; the outbox $FORWARD holds 2 messages", trouble.Problem);
+        Assert.Equal(["b", "c"], trouble.Servers);
+    }
+
+    [Theory]
+    [InlineData(2, false, "{}", "stream DEAD holds 2 dead letters")]
+    [InlineData(0, false, "{}", "")]
+    [InlineData(2, true, "{}", "")]
+    [InlineData(2, false, """{"deny_delete":true}""", "")]
+    public void Letters_CountWhereOnlyAnOperatorCanSettleThem(int count, bool isRead, string config, string expected)
+    {
+        var dead = Stream("DEAD", count, isRead ? [Shop with { DeadLetters = null }] : []) with { Config = Encoding.UTF8.GetBytes(config) };
+        Assert.Equal(expected, Join(Troubles.OfLetters(new Census([Stream("ORDERS", 9, Shop), Stream("EAST/DEAD", 1), dead], []))));
+    }
+
+    [Theory]
+    [InlineData(9, 0)]
+    [InlineData(10, 1)]
+    public void KeyThatIsBlockedForLong_Counts_ThoughOtherKeysGoOn(int minutes, int expected) => Assert.Equal(
+        expected, Troubles.OfReaders(new Census([Stream("ORDERS", 9, Shop with { BlockedFor = TimeSpan.FromMinutes(minutes) })], [])).Count());
+
+    private static CountedChannel Stream(string name, int messages, params ReaderCount[] readers) =>
+        new("*" + name, name, IsStream: true, [], 3, new ChannelCount("*" + name, messages, 0, 1, (ulong)messages, readers));
+
+    private static string Join(IEnumerable<Trouble> troubles) => string.Join('|', troubles.Select(static trouble => trouble.Problem));
+}
