@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using NATS.Net;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -120,21 +121,21 @@ public sealed class DenialTests(SharedServer server)
         using var first = await ConnectAsync(await own.GetPortAsync(), hello);
         await first.SubscribeAsync(filter, 1);
         using var publisher = await ConnectAsync(own.Port);
-        await ReloadAsync("typo", "valve");
+        await ReloadAsync(own, "typo", "valve");
         await publisher.PublishAsync("valve", "withheld");
         await PassAsync(first, count: 2);
-        await ReloadAsync("valve", "typo");
+        await ReloadAsync(own, "valve", "typo");
         await publisher.PublishAsync("other", "after the reload");
         Assert.Equal(0x98, await first.ExpectEndAsync());
         using var second = await ConnectAsync(own.Port, hello);
         Assert.Equal(("withheld", "after the reload"), (await second.TakeAsync(), await second.TakeAsync()));
 
-        await ReloadAsync("typo", "valve");
+        await ReloadAsync(own, "typo", "valve");
         await publisher.PublishAsync("valve", "dropped");
         await PassAsync(second, count: 15);
         await publisher.PublishAsync("valve", "denied for good");
         await PassAsync(second, count: 2);
-        await ReloadAsync("valve", "typo");
+        await ReloadAsync(own, "valve", "typo");
         await publisher.PublishAsync("valve", "new");
         Assert.Equal("new", await second.TakeAsync());
 
@@ -147,16 +148,6 @@ public sealed class DenialTests(SharedServer server)
             }
 
             await device.PingAsync();
-        }
-
-        async Task ReloadAsync(string former, string denied)
-        {
-            var process = await own.GetAsync();
-            var text = await File.ReadAllTextAsync(process.Launch.Flags[1]);
-            await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace($"\"{former}\"", $"\"{denied}\"", StringComparison.Ordinal));
-            var reloaded = process.WaitForNewLogAsync("Reloaded server configuration");
-            process.Reload();
-            await reloaded;
         }
     }
 
@@ -179,6 +170,48 @@ public sealed class DenialTests(SharedServer server)
 
         device.Reset();
         Assert.Equal("$MQTT/events/disconnected", (await watcher.ReceiveAsync()).Topic);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task After_a_crash_only_a_will_whose_right_has_come_back_is_published()
+    {
+        await using var own = new MqttServer
+        {
+            More = """no_auth_user: all, authorization { users: [ { user: all }, { user: device, password: d, permissions { publish { deny: "-" } } } ] }""",
+        };
+        var (watcher, denied) = (Hello.Lasting(), new Hello { Login = ("device", "d"), WillTopic = "will/denied", WillQos = 1 });
+        var allowed = denied with { Id = "allowed", WillTopic = "will/allowed" };
+        using var before = await ConnectAsync(await own.GetPortAsync(), watcher);
+        await before.SubscribeAsync("will/+", 1);
+        using var first = await ConnectAsync(own.Port, denied);
+        using var second = await ConnectAsync(own.Port, allowed);
+        await ReloadAsync(own, "-", "will.*");
+
+        // A SUBACK shows that the session is saved.
+        await first.SubscribeAsync("a", 1);
+        await second.SubscribeAsync("a", 1);
+        await ReloadAsync(own, "will.*", "will.denied");
+        await using (var nats = await own.ConnectNatsAsync())
+        {
+            var sessions = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_sessions");
+            await Eventually.HoldsAsync(async () => (await sessions.GetAsync(new() { LastBySubj = ">" })).Message.Data.Span.IndexOf("will.allowed"u8) >= 0);
+        }
+
+        await own.KillAndRestartAsync();
+        using var firstAgain = await ConnectAsync(own.Port, new Hello { Id = denied.Id });
+        using var secondAgain = await ConnectAsync(own.Port, new Hello { Id = allowed.Id });
+        using var after = await ConnectAsync(own.Port, watcher);
+        Assert.Equal("will/allowed", (await after.ReceiveAsync()).Topic);
+    }
+
+    private static async Task ReloadAsync(MqttServer own, string former, string denied)
+    {
+        var process = await own.GetAsync();
+        var text = await File.ReadAllTextAsync(process.Launch.Flags[1]);
+        await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace($"\"{former}\"", $"\"{denied}\"", StringComparison.Ordinal));
+        var reloaded = process.WaitForNewLogAsync("Reloaded server configuration");
+        process.Reload();
+        await reloaded;
     }
 
     private async Task<Hello> SubscribeAndLeaveAsync(Hello hello, string filter, int qos = 1)

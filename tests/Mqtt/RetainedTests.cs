@@ -12,14 +12,15 @@ public sealed class RetainedTests(SharedServer server)
     private readonly string _name = UniqueName.Next("name");
 
     /// <summary>Each round subscribes as soon as others have got the new value, when the stream may not have it yet.</summary>
-    [Theory, InlineData("will"), InlineData("nats"), InlineData("mapping")]
+    [Theory, InlineData("will"), InlineData("nats"), InlineData("mapping"), InlineData("mapped will")]
     public async Task A_subscription_gets_the_value_that_others_have_just_got(string way)
     {
         await using var nats = await server.ConnectNatsAsync();
         for (var round = 0; round < 20; round++)
         {
             var level = $"{_name}-{round}";
-            using var device = await ConnectAsync(server.Port, way == "will" ? new Hello { WillTopic = $"new/{level}", IsWillRetained = true } : new Hello());
+            var will = way switch { "will" => $"new/{level}", "mapped will" => $"old/{level}", _ => null };
+            using var device = await ConnectAsync(server.Port, new Hello { WillTopic = will, IsWillRetained = will is not null });
             using var early = await ConnectAsync(server.Port);
             using var late = await ConnectAsync(server.Port);
             await device.PublishAsync($"new/{level}", "online", retain: true);
@@ -27,13 +28,13 @@ public sealed class RetainedTests(SharedServer server)
             Assert.Equal("online", await early.TakeAsync());
             await (way switch
             {
-                "will" => device.SendAsync([0, 0]),
+                "will" or "mapped will" => device.SendAsync([0, 0]),
                 "nats" => nats.PublishAsync($"new.{level}", "gone", new NatsHeaders { ["Nmqtt-Retain"] = "1" }).AsTask(),
                 _ => device.PublishAsync($"old/{level}", "gone", qos: 0, retain: true),
             });
 
             Assert.Equal("gone", await early.TakeAsync());
-            if (way == "will")
+            if (way != "nats")
             {
                 // Subscriptions at other servers see only the stream.
                 Assert.Equal("gone", (await nats.RequestAsync<string>($"$JS.API.DIRECT.GET.$MQTT_rmsgs.$MQTT.rmsgs.new.{level}")).Data);
@@ -103,5 +104,35 @@ public sealed class RetainedTests(SharedServer server)
         }
 
         Assert.Contains("new", payloads);
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_later_value_that_a_hidden_subscription_has_lost_comes_as_a_retained_message()
+    {
+        await using var small = new MqttServer
+        {
+            MoreMqtt = "max_waiting: 10",
+            More = "no_auth_user: all, authorization { users: [ { user: all }, { user: narrow, password: n, permissions { subscribe: b } } ] }",
+        };
+        var hello = Hello.Lasting(5) with { Properties = [0x11, .. Four(3600), 0x21, .. Two(1)] };
+        using var device = await ConnectAsync(await small.GetPortAsync());
+        await device.PublishAsync("a/sent", "sent", retain: true);
+        await device.PublishAsync("a/replaced", "old", retain: true);
+        using var first = await ConnectAsync(small.Port, hello);
+        await first.SubscribeAsync([("a/+", 1), ("b", 1)]);
+        Assert.Equal("sent", (await first.ReceiveAsync()).Payload);
+        await first.DisconnectAsync();
+        await device.PublishAsync("a/replaced", "new", retain: true);
+        await device.PublishAsync("a/end", "end", qos: 0, retain: true);
+        using var narrow = await ConnectAsync(small.Port, hello with { Login = ("narrow", "n") });
+        for (var number = 0; number < 11; number++)
+        {
+            await device.PublishAsync("b", "other");
+            Assert.Equal("other", await narrow.TakeAsync());
+        }
+
+        await narrow.DisconnectAsync();
+        using var second = await ConnectAsync(small.Port, hello);
+        Assert.Equal(("sent", "new"), (await second.TakeAsync(), await second.TakeAsync()));
     }
 }

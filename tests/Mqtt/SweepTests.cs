@@ -93,6 +93,54 @@ public sealed class SweepTests
         await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 0);
     }
 
+    [Fact]
+    public async Task A_message_that_the_last_member_has_left_open_holds_the_log_only_for_max_waiting_others()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        using var member = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var publisher = await ConnectAsync(server.Port);
+        await member.SubscribeAsync("$share/g/a", 1);
+        await publisher.PublishAsync("a", "open");
+        await member.ReceiveAsync();
+        await member.DisconnectAsync();
+        for (var number = 0; number <= 10; number++)
+        {
+            await publisher.PublishAsync("a", $"{number}");
+        }
+
+        await (await server.GetAsync()).WaitForLogAsync("dropped the oldest");
+        using var back = await ConnectAsync(server.Port, hello);
+        Assert.Equal("2", (await back.ReceiveAsync()).Payload);
+        await using var nats = await server.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 9);
+    }
+
+    /// <summary>All members run the same program, so one that cannot parse a message is followed by another that cannot.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task A_shared_message_that_is_left_open_a_second_time_is_dropped()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var publisher = await ConnectAsync(server.Port);
+        await first.SubscribeAsync("$share/g/a", 1);
+        for (var number = 0; number <= 50; number++)
+        {
+            await publisher.PublishAsync("a", $"{number}");
+            await (number is 0 or 50 ? (Task)first.ReceiveAsync() : first.TakeAsync());
+        }
+
+        await first.ExpectEndAsync();
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal(("0", "50"), ((await second.ReceiveAsync()).Payload, (await second.ReceiveAsync()).Payload));
+        await second.ExpectEndAsync();
+        using var third = await ConnectAsync(server.Port, hello);
+        Assert.Equal("50", await third.TakeAsync());
+        await using var nats = await server.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 0);
+    }
+
     private static async Task<long> CountAsync(NatsClient nats, string stream) =>
         (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
 }

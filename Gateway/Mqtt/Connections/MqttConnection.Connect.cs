@@ -196,15 +196,12 @@ internal sealed partial class MqttConnection
     private bool MayLeaveWill(byte[] subject) =>
         !IsReserved(subject) && Connection.Account.Router.Tree.FindDestinations(subject).TrueForAll(destination => MayBeWill(destination.Subject));
 
-    /// <summary>Withdraws a will that the user may no longer publish. Not at the reload, since the right may be back before the connection ends.</summary>
-    private void CheckWill(Session session)
+    /// <summary>Under the lock of the rights: tells the session whether its user may still publish the will. Returns the will's subject if not.</summary>
+    private byte[]? CheckWill(Session session)
     {
-        using var rights = client.RightsGate.EnterScope();
-        if (session.WillSubject is { } text && Encoding.UTF8.GetBytes(text) is var subject && !MayLeaveWill(subject))
-        {
-            client.RefusePublish(subject);
-            session.Disconnect(keepsWill: false, expiry: null);
-        }
+        var denied = session.WillSubject is { } text && Encoding.UTF8.GetBytes(text) is var subject && !MayLeaveWill(subject) ? subject : null;
+        session.DenyWill(denied is not null);
+        return denied;
     }
 
     /// <summary>The server says nothing below <c>$SYS.broker</c>, where a bridge of Mosquitto keeps its state.</summary>

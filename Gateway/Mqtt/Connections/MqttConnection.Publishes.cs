@@ -120,6 +120,12 @@ internal sealed partial class MqttConnection
 
         // For a mapped subject, permissions are checked against the destination.
         var isMapped = Connection.Account.Router.Tree.IsMapped(subject);
+        if (isMapped && packet.IsRetained && !IsReserved(subject) && _account!.Stores.FindFinalSubject(subject) is { } final)
+        {
+            subject = final;
+            isMapped = false;
+        }
+
         if (IsReserved(subject) || (!isMapped && Connection.Permissions?.AllowPublish(subject) == false))
         {
             client.RefusePublish(subject);

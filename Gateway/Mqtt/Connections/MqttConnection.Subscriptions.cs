@@ -73,8 +73,13 @@ internal sealed partial class MqttConnection
     /// <summary>Ends the connection if its user may now have a hidden subscription, or withheld messages. The next connection sends what has waited.</summary>
     public void TakeRights()
     {
-        if (_session is { } session
-            && (session.TakeRights() || Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter))))
+        if (_session is not { } session)
+        {
+            return;
+        }
+
+        CheckWill(session);
+        if (session.TakeRights() || Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter)))
         {
             Close(ReasonCode.AdministrativeAction);
         }
@@ -137,6 +142,7 @@ internal sealed partial class MqttConnection
         }
 
         _session!.Subscribe(_subscriptions, end);
+        CheckWill(_session);
         if (Array.FindAll(_session.Subscriptions, static one => one is { IsHidden: false, Record.RetainedAfter: not null }) is [_, ..] unfinished)
         {
             _session.Pause();

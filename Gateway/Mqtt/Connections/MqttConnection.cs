@@ -352,7 +352,14 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);
         await session.StopAsync();
         await LeaveSharesAsync(session);
-        CheckWill(session);
+        lock (client.RightsGate)
+        {
+            if (CheckWill(session) is { } denied)
+            {
+                client.RefusePublish(denied);
+            }
+        }
+
         try
         {
             await _account!.Owners.LeaveAsync(session, isSettled, exception => LogNotSaved(logger, Connection, Describe(exception)));

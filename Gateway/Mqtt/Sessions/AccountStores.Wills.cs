@@ -24,18 +24,19 @@ internal sealed partial class AccountStores
         }
 
         var since = will.Owed?.Since ?? Sessions.Now;
+        var final = retains && will.Owed is null ? FindFinalSubject(Encoding.UTF8.GetBytes(will.Subject)) : null;
+        will = final is null ? will : will with { Subject = Encoding.UTF8.GetString(final) };
         var copies = new WillCopies { Subject = will.Subject, Headers = will.Headers };
-        var retainsFirst = retains && will.Owed is null && !Account.Router.Tree.IsMapped(Encoding.UTF8.GetBytes(will.Subject));
-        if (retainsFirst)
+        if (final is not null)
         {
             // A subscription that begins at any server meanwhile then gets it as a retained message or as a new one.
-            Retained.Add(copies.Sender, Encoding.UTF8.GetBytes(will.Subject), MessageOf(will), RetainedMessages.FenceOf(epoch));
+            Retained.Add(copies.Sender, final, MessageOf(will), RetainedMessages.FenceOf(epoch));
             SendTouched(copies.Sender);
             await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(CallTimes.Of(Time).StepTimeout / 2, Time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        Send(will, copies, retains && !retainsFirst, epoch);
+        Send(will, copies, retains && final is null, epoch);
         await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
         var refused = copies.Sender.Refusals!.TakeAll() ?? [];
         if (will.Owed is { ToRetain: true } && !refused.Exists(Retained.HasRefused))

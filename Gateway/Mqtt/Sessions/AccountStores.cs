@@ -139,6 +139,13 @@ internal sealed partial class AccountStores : IInternalSubscriber
         return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
     }
 
+    /// <summary>
+    /// The subject under which a retained message can be stored before it is dispatched, and is then to be published; null if its mapping draws among
+    /// several, or names one that a publish would map again.
+    /// </summary>
+    public byte[]? FindFinalSubject(ReadOnlySpan<byte> subject) =>
+        Account.Router.Tree is var tree && tree.FindDestinations(subject) is [(var only, 100)] && MayStore(only) && !tree.IsMapped(only) ? only : null;
+
     /// <summary>Throws if a stream at the hub is gone. The catalog tells of those of this cluster.</summary>
     public Task CheckStreamsAsync() => _hub?.CheckAsync() ?? Task.CompletedTask;
 

@@ -26,15 +26,17 @@ internal sealed partial class Session
 
         var (position, lag) = (record.Position, (ulong)MaxHiddenLag);
         var oldest = position > lag && Array.Exists(Subscriptions, static one => one.LogPatterns.Length > 0) ? position - lag : 0;
-        return record with
+        var since = hidden.Values.Min(static one => one.Since);
+        var kept = record with
         {
-            Position = Math.Min(position, Math.Max(oldest, hidden.Values.Min(static one => one.Since))),
+            Position = Math.Min(position, Math.Max(oldest, since)),
             Subscriptions = Array.ConvertAll(
                 record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? one with { Since = Math.Max(one.Since, position) }),
 
             // The client may hold the packet id of a dropped delivery of QoS 2, so that one is released.
             Sent = [.. record.Sent.Where(sent => sent.Qos == 2 || !IsDropped(sent)).Select(sent => IsDropped(sent) ? sent with { IsReleased = true } : sent)],
         };
+        return oldest > since ? kept.AfterDrop() : kept;
 
         bool IsDropped(DeliveryRecord sent) => !sent.IsRetained && sent.Sequence <= oldest && _inFlight[sent.Id].IsHidden;
     }

@@ -40,6 +40,7 @@ internal sealed partial class Session : IDisposable
     private bool _hasLackedRoom;
     private bool _isEnded;
     private bool _hasLeft;
+    private bool _isWillDenied;
 
     /// <param name="stored">The session, as this server has just claimed it.</param>
     /// <param name="stores">The stores of its account.</param>
@@ -98,7 +99,8 @@ internal sealed partial class Session : IDisposable
     public string? WillSubject => _record.Will?.Subject;
 
     /// <summary>Whether the end of the connection publishes a retained will without a delay.</summary>
-    public bool RetainsWillAtOnce => _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
+    public bool RetainsWillAtOnce =>
+        !_isWillDenied && _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
 
     /// <inheritdoc cref="SubscriptionIndex.FindCandidates"/>
     public ReadOnlySpan<SessionSubscription> FindCandidates(scoped ReadOnlySpan<byte> subject) => _index.FindCandidates(subject);
@@ -184,6 +186,24 @@ internal sealed partial class Session : IDisposable
         }
     }
 
+    /// <summary>Leaves the will out of the stored record for as long as it is denied, since after a crash any server publishes the one that it finds.</summary>
+    public void DenyWill(bool isDenied)
+    {
+        lock (_gate)
+        {
+            // A session must not be saved before it has its subscriptions.
+            if (_isWillDenied == isDenied || _savedFilterBytes is null)
+            {
+                return;
+            }
+
+            _isWillDenied = isDenied;
+            SaveSoon();
+        }
+
+        _ = Task.Run(SaveIfDueAsync);
+    }
+
     /// <summary>Notes that no retained message of this connection is on its way any more, so the next connection needs no fence.</summary>
     public void EndEpoch()
     {
@@ -262,6 +282,7 @@ internal sealed partial class Session : IDisposable
         var (subscriptions, list) = RecordSubscriptions(mayBeChanges);
         return KeepHidden(_record with
         {
+            Will = _isWillDenied ? null : _record.Will,
             Subscriptions = subscriptions,
             List = list,
             Position = next is null ? _read : next.Message.Sequence - 1,

@@ -140,6 +140,15 @@ internal sealed class ShareDraft
         }
     }
 
+    /// <summary>Gives up a member's messages up to a sequence, before it is dismissed.</summary>
+    public void Drop(long id, ulong last)
+    {
+        if (_members.Find(id) is { } member)
+        {
+            _members.Replace(member with { Taken = Array.FindAll(member.Taken, sequence => sequence > last) });
+        }
+    }
+
     /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
     public void Dismiss(long id, bool stays)
     {

@@ -69,8 +69,8 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>The ids of <see cref="Members"/>, since each sweep asks for every one.</summary>
     public HashSet<long> MemberIds { get; } = [];
 
-    /// <summary>The members whose connections or sessions the sweeper has found ended, each with whether it stays.</summary>
-    public Dictionary<long, bool> Dismissals { get; } = [];
+    /// <summary>By the ids of their members.</summary>
+    public Dictionary<long, Dismissal> Dismissals { get; } = [];
 
     /// <summary>The longest wait for other servers to make their changes.</summary>
     private TimeSpan TurnTime => CallTimes.Of(_stores.Time).StepTimeout / 8;
@@ -268,7 +268,7 @@ internal sealed partial class SharedSubscription : ILogReader
     }
 
     /// <summary>Updates the record, and refuses the joining members if they find no room. False if another server has changed the record first.</summary>
-    private async Task<bool> TryUpdateAsync(ShareMember[] members, KeyValuePair<long, bool>[] dismissals, ulong end, bool isDue)
+    private async Task<bool> TryUpdateAsync(ShareMember[] members, Dismissal[] dismissals, ulong end, bool isDue)
     {
         try
         {
@@ -281,7 +281,7 @@ internal sealed partial class SharedSubscription : ILogReader
     }
 
     /// <summary>Makes the next version of the record, and stores it if that is needed.</summary>
-    private async Task<bool> TryWriteAsync(ShareMember[] members, KeyValuePair<long, bool>[] dismissals, ulong end, bool isDue, bool hasRoom)
+    private async Task<bool> TryWriteAsync(ShareMember[] members, Dismissal[] dismissals, ulong end, bool isDue, bool hasRoom)
     {
         if (Interlocked.Exchange(ref _isStale, false) || dismissals.Length > 0)
         {
@@ -290,7 +290,12 @@ internal sealed partial class SharedSubscription : ILogReader
 
         var draft = new ShareDraft(_stored.Record, _all.IsReachable, _stores.Sessions.MaxRecordBytes);
         Array.ForEach(members, member => member.WriteTo(draft, end, hasRoom));
-        Array.ForEach(dismissals, dismissal => draft.Dismiss(dismissal.Key, dismissal.Value));
+        foreach (var dismissal in dismissals)
+        {
+            draft.Drop(dismissal.Id, dismissal.LastDropped);
+            draft.Dismiss(dismissal.Id, dismissal.Stays);
+        }
+
         if (draft.NextServer is { } next && (next == _all.Server || draft.MustBeStored || isDue))
         {
             // A scan for a filter that begins with a wildcard also finds the topics with "$", which MQTT keeps from it.

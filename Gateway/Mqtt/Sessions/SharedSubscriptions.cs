@@ -65,13 +65,13 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     }
 
     /// <summary>Has <see cref="ShareDraft.Dismiss"/> called soon. If that fails, the next sweep finds the member again.</summary>
-    public void Dismiss(string filter, long id, bool stays)
+    public void Dismiss(string filter, Dismissal dismissal)
     {
         SharedSubscription share;
         lock (_gate)
         {
             share = Open(filter);
-            share.Dismissals[id] = stays;
+            share.Dismissals[dismissal.Id] = dismissal;
         }
 
         share.Wake();
@@ -105,11 +105,11 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
     }
 
     /// <summary>The members of a shared subscription at this server, and the dismissals since the last call.</summary>
-    public (ShareMember[] Members, KeyValuePair<long, bool>[] Dismissals) TakeWork(SharedSubscription share)
+    public (ShareMember[] Members, Dismissal[] Dismissals) TakeWork(SharedSubscription share)
     {
         lock (_gate)
         {
-            KeyValuePair<long, bool>[] dismissals = [.. share.Dismissals];
+            Dismissal[] dismissals = [.. share.Dismissals.Values];
             share.Dismissals.Clear();
             return ([.. share.Members], dismissals);
         }
@@ -171,4 +171,13 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
         var key = SharedSubscription.KeyOf(filter);
         return _open.TryGetValue(key, out var share) ? share : _open[key] = new SharedSubscription(filter, this, stores, logger);
     }
+}
+
+/// <summary>A member whose connection or session the sweeper has found ended, or ends.</summary>
+/// <param name="Id">The member.</param>
+/// <param name="Stays">Whether messages wait for it while it is away.</param>
+internal readonly record struct Dismissal(long Id, bool Stays)
+{
+    /// <summary>Its messages up to this sequence go to no other member.</summary>
+    public ulong LastDropped { get; init; }
 }

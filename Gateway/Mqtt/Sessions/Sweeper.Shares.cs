@@ -19,7 +19,7 @@ internal sealed partial class Sweeper
             var stays = session?.SharedFilters.Contains(share.ClientId, StringComparer.Ordinal) == true;
             if (!isConnected && (member.Server is not null || !stays))
             {
-                shares.Dismiss(share.ClientId, member.Id, stays);
+                shares.Dismiss(share.ClientId, new Dismissal(member.Id, stays));
             }
         }
     }

@@ -101,6 +101,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
                 entry.PassedCount = former?.Floor == entry.Floor && former.Holder?.Id == entry.Holder?.Id ? former.PassedCount : 0;
+                entry.WasHandedOn = former?.Floor == entry.Floor && former.WasHandedOn;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -387,7 +388,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var dropped = count - max + (max / 10);
         position = await SkipAsync(entry, position, dropped);
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
-        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent] }))
+
+        // The log keeps all that is behind a message which a member has given back.
+        var share = record.Share is null ? null : record.Share with { Returned = [] };
+        dropped += record.Share?.Returned.Length ?? 0;
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
         {
             stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
             LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
@@ -398,7 +403,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     /// <summary>
     /// Ends the connection of a client that has acknowledged too many messages behind one that it leaves open, since the log keeps them all. That one is
-    /// dropped, or goes to another member of its shared subscription. False if the session has to be looked at again.
+    /// dropped; that of a shared subscription only after one more member has had it. False if the session has to be looked at again.
     /// </summary>
     private async Task<bool> LimitPassedAsync(Entry entry, SessionRecord record, long waitingCount)
     {
@@ -411,14 +416,14 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             return passed <= max;
         }
 
+        var last = await SkipAsync(entry, from, passed - max);
         if (entry.Holder is { } member)
         {
-            entry.PassedCount = 0;
-            shares.Dismiss(record.ClientId, member.Id, stays: true);
+            shares.Dismiss(record.ClientId, new Dismissal(member.Id, Stays: true) { LastDropped = entry.WasHandedOn ? last : 0 });
+            (entry.PassedCount, entry.WasHandedOn) = (0, true);
         }
         else
         {
-            var last = await SkipAsync(entry, from, passed - max);
             var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
             if (!await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
             {
@@ -502,5 +507,8 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <summary>Sweeps in a row in which too many messages had passed the oldest open one.</summary>
         public int PassedCount { get; set; }
+
+        /// <summary>Whether this sweeper has taken that message from a member before.</summary>
+        public bool WasHandedOn { get; set; }
     }
 }
