@@ -16,6 +16,9 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
     /// <inheritdoc cref="IAdminConnection.Address"/>
     public string Address => connection.Address;
 
+    /// <inheritdoc cref="IAdminConnection.MaxRequestBytes"/>
+    public int? MaxRequestBytes => connection.MaxRequestBytes;
+
     /// <summary>Measures the pauses between repeated requests.</summary>
     public TimeProvider Time => time;
 

@@ -35,6 +35,8 @@ internal sealed class ClientPortConnection : IAdminConnection
     /// <summary>A nats-server with JetStream takes these requests, and answers none.</summary>
     public string AdviceOnSilence => BehindNats;
 
+    public int? MaxRequestBytes => _nats.ServerInfo?.MaxPayload;
+
     public async Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation)
     {
         try

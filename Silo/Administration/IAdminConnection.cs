@@ -12,6 +12,9 @@ internal interface IAdminConnection : IDisposable
     /// <summary>A hint for the user when no answer comes; null if there is none.</summary>
     string? AdviceOnSilence { get; }
 
+    /// <summary>The longest request that the server has said it takes; null if it has said nothing.</summary>
+    int? MaxRequestBytes => null;
+
     /// <summary>Completes when the answer begins. The caller reads its body, and disposes of it.</summary>
     /// <exception cref="HttpRequestException">No server answers, or one that is not Bayou.</exception>
     Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation);

@@ -13,6 +13,8 @@ internal sealed class LocalConnection(IAdminConnection monitoringPort, Func<IAdm
 
     public string? AdviceOnSilence => Current.AdviceOnSilence;
 
+    public int? MaxRequestBytes => Current.MaxRequestBytes;
+
     private IAdminConnection Current => _clientPort ?? monitoringPort;
 
     public async Task<(HttpStatusCode Status, Stream Body)> SendAsync(Operation operation, string request, CancellationToken cancellation)

@@ -9,7 +9,10 @@ namespace Bayou.Silo.Administration;
 internal sealed class StreamUpload(AdminClient client)
 {
     /// <summary>In base64 this stays below the length of a request that a server takes.</summary>
-    private const int PortionBytes = 45 << 10;
+    private const int MaxPortionBytes = 45 << 10;
+
+    /// <summary>Room in a request for its id, its offset and the names of its fields.</summary>
+    private const int EnvelopeBytes = 128;
 
     /// <summary>A server gives up a restore that has sent nothing for a minute.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
@@ -21,6 +24,8 @@ internal sealed class StreamUpload(AdminClient client)
 
     /// <summary>Before it answers the last portion, the server reads the whole stream back and creates its consumers.</summary>
     private TimeSpan Timeout => TimeSpan.FromMinutes(1) + TimeSpan.FromSeconds(_offset / 100_000);
+
+    private int PortionBytes => client.MaxRequestBytes is { } limit ? Math.Clamp((limit - EnvelopeBytes) / 4 * 3, 1, MaxPortionBytes) : MaxPortionBytes;
 
     /// <summary>Sends streams of which none may open before all are there. Returns the server's answer for each.</summary>
     public static async Task<List<AdminAnswer>> SendAsync(AdminClient client, IEnumerable<SavedGeneration> streams, CancellationToken cancellation)
@@ -47,7 +52,7 @@ internal sealed class StreamUpload(AdminClient client)
     {
         await using var backup = GenerationStream.Open(stream, isStateFirst: true);
         var portion = new byte[PortionBytes];
-        while (await backup.ReadAtLeastAsync(portion, PortionBytes, throwOnEndOfStream: false, cancellation) is > 0 and var count)
+        while (await backup.ReadAtLeastAsync(portion, portion.Length, throwOnEndOfStream: false, cancellation) is > 0 and var count)
         {
             await SendAsync([.. _last, .. portion.AsSpan(0, count - 1)], cancellation);
             _last = [portion[count - 1]];

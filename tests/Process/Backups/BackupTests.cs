@@ -64,6 +64,28 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Restore_through_the_client_port_fits_a_small_max_payload()
+    {
+        using var directory = new TemporaryDirectory();
+        var (configuration, file) = (directory.File("server.conf"), directory.File("backup"));
+        await File.WriteAllTextAsync(configuration, "max_payload: 4096", TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-js", "-c", configuration] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        for (var i = 0; i < 3; i++)
+        {
+            await nats.RequestAsync("S", new byte[4000]);
+        }
+
+        await server.AdministerAsync($"backup {file}");
+        await nats.AskJetStreamAsync("STREAM.DELETE.S");
+        await Programs.RunAsync([ServerProgram.Path, "restore", "--from", file, "--server", $"nats://127.0.0.1:{server.Port}"]);
+
+        Assert.Equal(3, (await nats.AskJetStreamAsync("STREAM.INFO.S")).GetProperty("state").GetProperty("messages").GetInt32());
+    }
+
+    [Fact]
     public async Task Backup_into_a_pipe_fails_if_its_reader_has_ended()
     {
         using var directory = new TemporaryDirectory();
