@@ -5,7 +5,7 @@ using Bayou.TestKit;
 
 namespace Bayou.ClusterTests.Command;
 
-/// <summary>Measures how long a channel takes no publish when the node that leads it goes away.</summary>
+/// <summary>Measures how long a channel takes no publish, and delivers none, when the node that leads it goes away.</summary>
 internal static class FailoverVerb
 {
     public const string Name = "failover";
@@ -16,7 +16,7 @@ internal static class FailoverVerb
     {
         var rounds = new Option<int>("--rounds") { Description = "How often the leader goes away, each way", DefaultValueFactory = static _ => 30 };
         var logs = new Option<DirectoryInfo?>("--logs") { Description = "Directory for the servers' logs" };
-        var command = new System.CommandLine.Command(Name, "Measure the time from the end of a leader to the next acknowledged publish");
+        var command = new System.CommandLine.Command(Name, "Measure the time from the end of a leader to the next acknowledged publish, and the pause in deliveries");
         command.Options.Add(rounds);
         command.Options.Add(logs);
         command.SetAction((parse, _) => MeasureAsync(parse.GetValue(rounds), parse.GetValue(logs)));
@@ -49,12 +49,13 @@ internal static class FailoverVerb
         var measured = new List<FailoverRound>();
         for (var i = 1; i <= rounds; i++)
         {
-            measured.Add(await FailoverRound.RunAsync(cluster, channels, end));
+            measured.Add(await FailoverRound.RunAsync(cluster, channels, end, hasSubscriber: true));
             Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {signal} {i}: {measured[^1]}");
         }
 
         Console.WriteLine($"{signal} {"ms",-24} {"median",8} {"worst",8}");
         Print("next ack", [.. measured.Select(static round => round.Takeover)]);
+        Print("no delivery", [.. measured.Select(static round => round.Silence)]);
         Print("slowest publish", [.. measured.Select(static round => round.Slowest)]);
         Print("slowest elsewhere", [.. measured.Select(static round => round.SlowestElsewhere)]);
         Console.WriteLine(

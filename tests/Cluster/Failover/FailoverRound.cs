@@ -11,6 +11,7 @@ namespace Bayou.ClusterTests.Failover;
 /// <param name="ElsewhereChannels">Channels that other nodes led, which were published to at the same time.</param>
 /// <param name="SlowestElsewhere">The longest that a publish to those took.</param>
 /// <param name="RefusalsElsewhere">Publishes to those that were refused.</param>
+/// <param name="Silence">The longest time without a delivery to the channel's subscriber; zero if it had none.</param>
 internal sealed record FailoverRound(
     string Node,
     TimeSpan Takeover,
@@ -18,15 +19,18 @@ internal sealed record FailoverRound(
     IReadOnlyList<string> Refusals,
     int ElsewhereChannels,
     TimeSpan SlowestElsewhere,
-    IReadOnlyList<string> RefusalsElsewhere)
+    IReadOnlyList<string> RefusalsElsewhere,
+    TimeSpan Silence)
 {
     /// <summary>Has the leader of the first channel killed, or stopped in order, while all channels are published to; then starts it again.</summary>
-    public static async Task<FailoverRound> RunAsync(ServerCluster cluster, IReadOnlyList<string> channels, Func<ClusterNode, Task> end)
+    public static async Task<FailoverRound> RunAsync(
+        ServerCluster cluster, IReadOnlyList<string> channels, Func<ClusterNode, Task> end, bool hasSubscriber = false)
     {
         var leader = cluster.LeaderOf(channels[0]);
         ClusterNode[] others = [.. cluster.Except(leader)];
         string[] elsewhere = [.. channels.Where(channel => cluster.LeaderOf(channel) != leader)];
         var publishers = new List<SteadyPublisher>();
+        await using var subscriber = hasSubscriber ? await SteadySubscriber.StartAsync(others[1], channels[0]) : null;
         try
         {
             publishers.Add(await SteadyPublisher.StartAsync(others[0], channels[0]));
@@ -35,11 +39,13 @@ internal sealed record FailoverRound(
                 publishers.Add(await SteadyPublisher.StartAsync(others[1], channel));
             }
 
+            await (subscriber?.NextAsync() ?? Task.CompletedTask);
             var signalled = Stopwatch.GetTimestamp();
             var next = publishers[0].NextAckAsync(signalled);
             var ended = end(leader);
             var takeover = await next;
             await ended;
+            await (subscriber?.NextAsync() ?? Task.CompletedTask);
             foreach (var publisher in publishers)
             {
                 await publisher.StopAsync();
@@ -52,7 +58,8 @@ internal sealed record FailoverRound(
                 publishers[0].Refusals,
                 elsewhere.Length,
                 publishers.Skip(1).Select(static publisher => publisher.Slowest).DefaultIfEmpty().Max(),
-                [.. publishers.Skip(1).SelectMany(static publisher => publisher.Refusals.Select(refusal => $"{publisher.Channel}: {refusal}"))]);
+                [.. publishers.Skip(1).SelectMany(static publisher => publisher.Refusals.Select(refusal => $"{publisher.Channel}: {refusal}"))],
+                subscriber?.Silence ?? TimeSpan.Zero);
         }
         finally
         {
