@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds what a release page needs into artifacts/release: an archive for each system, the packages, the chart, the image, a list of
-# the libraries in it (SBOM), checksums, and notes from the changelog. Records Silo/Start.mibc for them first. Publishes nothing.
+# the libraries in it (SBOM), checksums, and notes from the changelog. Records the compiler's profiles for them first. Publishes nothing.
 #
 #   build/release.sh                         all of it; needs curl, zip, helm, and Docker with buildx
 #   build/release.sh linux-x64 packages      only these parts: profile, a system, packages, chart, image, sbom
@@ -22,7 +22,7 @@ fail() { printf '%s\n' "$*" >&2 && exit 1; }
 check() {
   [[ " ${PARTS[*]} " == *" $1 "* ]] || fail "There is no part $1. Allowed: ${PARTS[*]}"
   case $1 in
-    profile) command -v curl >/dev/null || fail "The profile needs curl." ;;
+    profile | linux-x64) command -v curl >/dev/null || fail "Recording a profile needs curl." ;;
     win-*) command -v zip >/dev/null || fail "$1 needs zip." ;;
     chart) command -v helm >/dev/null || fail "The chart needs helm." ;;
     image) docker buildx inspect >/dev/null 2>&1 || fail "The image needs a running Docker with buildx." ;;
@@ -31,8 +31,13 @@ check() {
 
 # archive <system>
 archive() {
-  local name="bayou-$VERSION-$1"
-  dotnet publish Silo -p:PublishProfile="$1" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
+  local name="bayou-$VERSION-$1" counts=
+  # Counts fit only the code that they were taken from, so none are kept, and another system gets none.
+  if [[ $1 == linux-x64 && $(uname -sm) == 'Linux x86_64' ]]; then
+    counts=$WORK/Counts.mibc
+    COUNTS=$counts bench/Start/record.sh
+  fi
+  dotnet publish Silo -p:PublishProfile="$1" -p:CountsProfile="$counts" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
   cp -r LICENSE README.md CHANGELOG.md SECURITY.md docs deploy "$WORK/$name"
   case $1 in
     win-*) (cd "$WORK" && zip -qr "$OUT/$name.zip" "$name") ;;

@@ -1,115 +1,121 @@
 using System.Reflection;
-using System.Reflection.Emit;
 using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
-using System.Security;
 
 namespace Bayou.Start;
 
-/// <summary>Writes methods as the compiler of ReadyToRun reads them: an assembly with code that names them.</summary>
-internal static class ProfileWriter
+/// <summary>Writes methods and their counts as the compiler of ReadyToRun reads them: an assembly with code that names them.</summary>
+internal sealed class ProfileWriter
 {
     /// <summary>Assembly that gets the compiled methods. The compiler skips a group that names another.</summary>
     private const string Home = "bayou;";
 
-    /// <summary>Stands for any class in code that all of them share. A profile names such code by one of them.</summary>
-    private static readonly Type AnyClass = typeof(object).Assembly.GetType("System.__Canon", throwOnError: true)!;
+    /// <summary>Says that the offset, the kind, the length and the last field of a probe all follow.</summary>
+    private const int AllFields = 15;
 
-    /// <summary>Bytes of the code that names one method: <c>ldtoken</c>, its token, <c>pop</c>.</summary>
-    private const int EntryBytes = 6;
+    private readonly MetadataBuilder _metadata = new();
+    private readonly InstructionEncoder _group = new(new BlobBuilder());
+    private readonly ProfileTokens _tokens;
 
-    /// <summary>Adds methods to a profile, or begins one.</summary>
-    /// <returns>How many there are.</returns>
-    public static string Write(string path, IEnumerable<MethodBase> methods)
+    public ProfileWriter() => _tokens = new(_metadata);
+
+    /// <returns>False if the method cannot be named.</returns>
+    public bool TryAdd(Func<MethodName> method, Counts? counts)
     {
-        var assembly = new PersistedAssemblyBuilder(new AssemblyName("Start"), typeof(object).Assembly);
-        var module = assembly.DefineDynamicModule("Start");
-        var group = Define(module, "Group");
-        var code = group.GetILGenerator();
-        var written = new HashSet<MethodBase>();
-        var leftOut = 0;
-        foreach (var method in methods.ToList().Concat(File.Exists(path) ? Read(path) : []))
+        if (Try(() => _tokens.OfMethod(method())) is not { } token)
         {
-            try
+            return false;
+        }
+
+        Name(_group, token);
+        if (counts is not null)
+        {
+            _group.LoadString(_metadata.GetOrAddUserString("InstrumentationDataStart"));
+            Write(counts);
+            _group.LoadString(_metadata.GetOrAddUserString("InstrumentationDataEnd"));
+        }
+
+        _group.OpCode(ILOpCode.Pop);
+        return true;
+    }
+
+    public void Save(string path)
+    {
+        var (code, name) = (new BlobBuilder(), _metadata.GetOrAddString("Start"));
+        var bodies = new MethodBodyStreamEncoder(code);
+        _metadata.AddModule(0, name, _metadata.GetOrAddGuid(Guid.Empty), default, default);
+        _metadata.AddAssembly(name, new Version(0, 0, 0, 0), default, default, default, AssemblyHashAlgorithm.None);
+        var group = Define(bodies, "Group", _group);
+        var index = new InstructionEncoder(new BlobBuilder());
+        index.LoadString(_metadata.GetOrAddUserString(Home));
+        Name(index, group);
+        index.OpCode(ILOpCode.Pop);
+        Define(bodies, "AssemblyDictionary", index);
+        _metadata.AddTypeDefinition(default, default, _metadata.GetOrAddString("<Module>"), default, MetadataTokens.FieldDefinitionHandle(1), group);
+
+        var image = new BlobBuilder();
+        new ManagedPEBuilder(PEHeaderBuilder.CreateLibraryHeader(), new MetadataRootBuilder(_metadata), code).Serialize(image);
+        File.WriteAllBytes(path, image.ToArray());
+    }
+
+    private static void Name(InstructionEncoder code, EntityHandle token)
+    {
+        code.OpCode(ILOpCode.Ldtoken);
+        code.Token(token);
+    }
+
+    /// <returns>Null for what the servers made while they ran, and for the few signatures that a profile does without.</returns>
+    private static EntityHandle? Try(Func<EntityHandle> find)
+    {
+        try
+        {
+            return find();
+        }
+        catch (Exception exception) when (exception is NotSupportedException or TypeLoadException or FileNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    private MethodDefinitionHandle Define(MethodBodyStreamEncoder bodies, string name, InstructionEncoder code)
+    {
+        var signature = new BlobBuilder();
+        new BlobEncoder(signature).MethodSignature().Parameters(0, static result => result.Void(), static _ => { });
+        return _metadata.AddMethodDefinition(
+            MethodAttributes.Public | MethodAttributes.Static, default, _metadata.GetOrAddString(name), _metadata.GetOrAddBlob(signature),
+            bodies.AddMethodBody(code), MetadataTokens.ParameterHandle(1));
+    }
+
+    private void Write(Counts counts)
+    {
+        foreach (var (probe, (count, classes)) in counts.Probes)
+        {
+            var isSample = probe.Kind == Probe.Classes;
+
+            // The compiler expects the count of a call and its classes as a pair.
+            if ((isSample || probe.Kind == Probe.CallCount) && counts.Probes.GetValueOrDefault(probe with { Kind = Probe.Classes }).Classes is not [_, ..])
             {
-                var made = MakeExact(method);
-                if (!written.Add(made))
+                continue;
+            }
+
+            Array.ForEach([AllFields, probe.Offset, probe.Kind, isSample ? classes.Count : 1, probe.Other], _group.LoadConstantI4);
+            if (!isSample)
+            {
+                _group.LoadConstantI8(Math.Min(count, int.MaxValue));
+            }
+
+            foreach (var name in classes)
+            {
+                if (Try(() => _tokens.OfType(name)) is { } token)
                 {
-                    continue;
+                    Name(_group, token);
                 }
-
-                code.Emit(
-                    OpCodes.Ldtoken,
-                    made is ConstructorInfo constructor ? module.GetMethodMetadataToken(constructor) : module.GetMethodMetadataToken((MethodInfo)made));
-                code.Emit(OpCodes.Pop);
-            }
-            catch (Exception exception) when (exception is ArgumentException or TypeLoadException or VerificationException)
-            {
-                // It is not for any class.
-                leftOut++;
+                else
+                {
+                    _group.LoadConstantI4(0);
+                }
             }
         }
-
-        code.Emit(OpCodes.Ret);
-        code = Define(module, "AssemblyDictionary").GetILGenerator();
-        code.Emit(OpCodes.Ldstr, Home);
-        code.Emit(OpCodes.Ldtoken, group);
-        code.Emit(OpCodes.Pop);
-        code.Emit(OpCodes.Ret);
-        module.CreateGlobalFunctions();
-        using var image = new MemoryStream();
-        assembly.Save(image);
-        File.WriteAllBytes(path, MendTypeInitializers(image.ToArray()));
-        return $"{path}: {written.Count} methods, {leftOut} left out";
-    }
-
-    /// <summary>The builder gives a static constructor the signature of one for an instance, under which it is not found. This gives it the group's.</summary>
-    private static byte[] MendTypeInitializers(byte[] image)
-    {
-        using var file = new PEReader(new MemoryStream(image));
-        var metadata = file.GetMetadataReader();
-        var signature = BitConverter.GetBytes(MetadataTokens.GetHeapOffset(metadata.GetMethodDefinition(metadata.MethodDefinitions.First()).Signature));
-        var (rowBytes, indexBytes) = (metadata.GetTableRowSize(TableIndex.MemberRef), metadata.GetHeapSize(HeapIndex.Blob) > ushort.MaxValue ? 4 : 2);
-        var table = file.PEHeaders.MetadataStartOffset + metadata.GetTableMetadataOffset(TableIndex.MemberRef);
-        foreach (var member in metadata.MemberReferences.Where(member => metadata.GetString(metadata.GetMemberReference(member).Name) == ".cctor"))
-        {
-            // The signature is the last column, and rows count from 1.
-            signature.AsSpan(0, indexBytes).CopyTo(image.AsSpan(table + (MetadataTokens.GetRowNumber(member) * rowBytes) - indexBytes));
-        }
-
-        return image;
-    }
-
-    private static IEnumerable<MethodBase> Read(string path)
-    {
-        var module = Assembly.Load(File.ReadAllBytes(path)).ManifestModule;
-        var code = module.GetMethod("Group")!.GetMethodBody()!.GetILAsByteArray()!;
-        return code[..^1].Chunk(EntryBytes).Select(entry => module.ResolveMethod(BitConverter.ToInt32(entry, 1))!);
-    }
-
-    private static MethodBuilder Define(ModuleBuilder module, string name) =>
-        module.DefineGlobalMethod(name, MethodAttributes.Public | MethodAttributes.Static, typeof(void), []);
-
-    private static MethodBase MakeExact(MethodBase method)
-    {
-        var definition = method.Module.ResolveMethod(method.MetadataToken)!;
-        var made = method.DeclaringType is { } type ? MethodBase.GetMethodFromHandle(definition.MethodHandle, MakeExact(type).TypeHandle)! : definition;
-        return method.IsGenericMethod ? ((MethodInfo)made).MakeGenericMethod([.. method.GetGenericArguments().Select(MakeExact)]) : made;
-    }
-
-    private static Type MakeExact(Type type)
-    {
-        if (type == AnyClass)
-        {
-            return typeof(object);
-        }
-
-        if (type.IsSZArray)
-        {
-            return MakeExact(type.GetElementType()!).MakeArrayType();
-        }
-
-        return type.IsGenericType ? type.GetGenericTypeDefinition().MakeGenericType([.. type.GetGenericArguments().Select(MakeExact)]) : type;
     }
 }

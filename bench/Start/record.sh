@@ -1,52 +1,81 @@
 #!/usr/bin/env bash
-# Records Silo/Start.mibc with one server, and then with a cluster of three. Uses the ports 24611 to 24643 of 127.0.0.1.
+# Records a profile for the compiler, with one server, a cluster of three, a leaf and two regions. Uses the ports 24611 to 24653 of 127.0.0.1.
 #
-#   bench/Start/record.sh                      builds what it needs
-#   bench/Start/record.sh SERVER LOAD HOOK     with a bayou that was published without a profile, bayou-load and Bayou.Start.dll
+#   bench/Start/record.sh                      the generic methods of a start, into Silo/Start.mibc
+#   COUNTS=FILE bench/Start/record.sh          the busy methods with their counts and classes, into that file
+#   bench/Start/record.sh SERVER LOAD HOOK     builds nothing: with a bayou that was published without a profile, bayou-load and Bayou.Start.dll
 set -euo pipefail
 WORK=$(mktemp -d)
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
-readonly WORK ROOT
+PROFILE=$(realpath -m "${COUNTS:-$ROOT/Silo/Start.mibc}")
+readonly WORK ROOT PROFILE
 readonly SERVER=${1:-$WORK/program/bayou}
 readonly LOAD=${2:-$ROOT/bench/Load/bin/Release/net10.0/bayou-load}
 readonly HOOK=${3:-$ROOT/bench/Start/bin/Release/net10.0/Bayou.Start.dll}
-pids=()
+pids=() starts=0 recording=("START_RECORDS=$WORK" "DOTNET_STARTUP_HOOKS=$HOOK")
 trap 'kill -9 "${pids[@]}" 2>/dev/null || true; rm -rf "$WORK"' EXIT
 
-# start <number> [block of the cluster]
+# Each method counts from its first call to the server's end. Left alone, it would stop after the first scenario that uses it.
+[[ -z ${COUNTS:-} ]] ||
+  recording+=(DOTNET_ReadyToRun=0 DOTNET_TieredPGO=1 DOTNET_TieredPGO_InstrumentOnlyHotCode=0 DOTNET_TC_CallCounting=0 DOTNET_WritePGOData=1)
+
+# start <number> [settings]
 start() {
-  printf 'server_name: s%s\nlisten: 127.0.0.1:2461%s\nhttp: 127.0.0.1:2462%s\njetstream { store_dir: "%s" }\nlog_file: "%s"\n%s\n' \
-    "$1" "$1" "$1" "$WORK/data/$1" "$WORK/$1.log" "mqtt { listen: 127.0.0.1:2464$1 }, ${2:-}" >"$WORK/$1.conf"
-  START_PROFILE=$WORK/Start.mibc DOTNET_STARTUP_HOOKS=$HOOK "$SERVER" -c "$WORK/$1.conf" &
-  pids[$1]=$!
+  printf 'server_name: s%s\nlisten: 127.0.0.1:2461%s\nhttp: 127.0.0.1:2462%s\nlog_file: "%s"\n%s\n' "$1" "$1" "$1" "$WORK/$1.log" "${2:-}" >"$WORK/$1.conf"
+  env "${recording[@]}" "DOTNET_PGODataPath=$WORK/$starts.counts" "$SERVER" -c "$WORK/$1.conf" &
+  pids[$1]=$! starts=$((starts + 1))
 }
 
-join() { start "$1" "cluster { name: c, listen: 127.0.0.1:2463$1, routes: [$(printf 'nats://127.0.0.1:2463%s,' 1 2 3)] }"; }
+store() { start "$1" "jetstream { store_dir: \"$WORK/data/$1\" }, mqtt { listen: 127.0.0.1:2464$1 }, ${2:-}"; }
 
-await() { curl -fs -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors "http://127.0.0.1:2462$1/healthz"; }
+join() { store "$1" "cluster { name: c, listen: 127.0.0.1:2463$1, routes: [$(printf 'nats://127.0.0.1:2463%s,' 1 2 3)] }"; }
 
-# A server adds to the profile when it ends, so only one ends at a time.
+region() {
+  printf 'gateway { name: r%s, listen: 127.0.0.1:2463%s, gateways: [%s] }' "$1" "$1" "$(printf '{ name: r%s, url: "nats://127.0.0.1:2463%s" },' 1 1 2 2)"
+}
+
+await() { curl -fs -o /dev/null --retry 120 --retry-delay 1 --retry-all-errors "http://127.0.0.1:2462$1/healthz"; }
+
+# connected <number> <page>
+connected() {
+  for _ in {1..600}; do [[ $(curl -fs "http://127.0.0.1:2462$1/$2") == *'"rtt"'* ]] && return || sleep 0.1; done
+  return 1
+}
+
+# A server writes its records when it ends.
 stop() {
-  kill "${pids[$1]}"
-  wait "${pids[$1]}"
-  unset "pids[$1]"
+  local server
+  for server; do
+    kill "${pids[$server]}"
+    wait "${pids[$server]}"
+    unset "pids[$server]"
+  done
+}
+
+# load <scenario> <messages> <options...>
+load() {
+  # shellcheck disable=SC2086
+  "$LOAD" $1 -n "$2" "${@:3}" --repeat 1 --quiet >/dev/null
+}
+
+# between <number> <number>: publishers at the first, subscribers at the second.
+between() {
+  load pubsub 20000 --server "nats://127.0.0.1:2461$1,nats://127.0.0.1:2461$2"
+  load request 1000 --server "nats://127.0.0.1:2461$1,nats://127.0.0.1:2461$2"
 }
 
 # use <number> <replicas>
 use() {
   local server=(--server "nats://127.0.0.1:2461$1") scenario
   "$LOAD" first-requests "${server[@]}" --cluster-id test-cluster >/dev/null
-  for scenario in pubsub request stan-pub stan-consume stan-group stan-replay; do
-    "$LOAD" "$scenario" "${server[@]}" -n 2000 --repeat 1 --quiet >/dev/null
-  done
-  for scenario in js-pub 'js-pub -s 1024' 'js-pub --sync -p 10' js-consume 'js-consume --pull' js-replay kv-put kv-get; do
-    # shellcheck disable=SC2086
-    "$LOAD" $scenario "${server[@]}" -n 5000 --replicas "$2" --repeat 1 --quiet >/dev/null
-  done
-  for scenario in mqtt-pubsub mqtt-acked mqtt-shared; do
-    "$LOAD" "$scenario" --server "nats://127.0.0.1:2464$1" -n 2000 --repeat 1 --quiet >/dev/null
-  done
-  "$LOAD" order "${server[@]}" -n 20000 --rounds 1 --hold 0 >/dev/null
+  between "$1" "$1"
+  for scenario in fanout stan-pub stan-consume stan-group stan-replay; do load "$scenario" 5000 "${server[@]}"; done
+  load 'stan-pub --sync' 500 "${server[@]}"
+  for scenario in js-pub 'js-pub -s 1024' js-consume 'js-consume --pull' js-replay kv-put; do load "$scenario" 5000 "${server[@]}" --replicas "$2"; done
+  for scenario in 'js-pub --sync -p 10' kv-get; do load "$scenario" 2000 "${server[@]}" --replicas "$2"; done
+  load kv-watch 500 "${server[@]}" --replicas "$2"
+  for scenario in mqtt-pubsub mqtt-acked mqtt-shared; do load "$scenario" 3000 --server "nats://127.0.0.1:2464$1"; done
+  "$LOAD" order "${server[@]}" -n 10000 --rounds 1 --hold 0 >/dev/null
   "$SERVER" pub --server "nats://127.0.0.1:2461$1" --channel orders "one coffee" >/dev/null
 }
 
@@ -57,22 +86,32 @@ if (($# == 0)); then
 fi
 
 cd "$WORK"
-start 1
+store 1
 await 1
 use 1 1
 stop 1
-start 1
+store 1
 await 1
 stop 1
 rm -r data
 for server in 1 2 3; do join "$server"; done
 for server in 1 2 3; do await "$server"; done
 for server in 1 2; do use "$server" 3; done
+between 1 2
 
 # A server that has lost its data copies them from the others.
 stop 3
 rm -r data/3
 join 3
 await 3
-for server in 3 2 1; do stop "$server"; done
-cp Start.mibc "$ROOT/Silo/Start.mibc"
+stop 3 2 1
+
+start 1 "$(region 1), leafnodes { listen: 127.0.0.1:24651 }"
+start 2 "$(region 2)"
+start 3 'leafnodes { remotes: [{ url: "nats-leaf://127.0.0.1:24651" }] }'
+for server in 1 2; do connected "$server" gatewayz; done
+connected 3 leafz
+between 1 2
+between 3 1
+stop 3 2 1
+env "${recording[@]:0:2}" "START_PROFILE=$PROFILE" "$SERVER" --version >/dev/null
