@@ -141,6 +141,36 @@ public sealed class SweepTests
         await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log") == 0);
     }
 
+    [Fact, Trait("Stage", "long")]
+    public async Task A_shared_message_that_only_the_second_member_has_left_open_goes_to_a_third()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var publisher = await ConnectAsync(server.Port);
+        await first.SubscribeAsync("$share/g/a", 1);
+        await LeaveOpenAsync(first, "twice");
+        await first.ExpectEndAsync();
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal("twice", (await second.ReceiveAsync()).Payload);
+        await LeaveOpenAsync(second, "once");
+        await second.ExpectEndAsync();
+        using var third = await ConnectAsync(server.Port, hello);
+        await publisher.PublishAsync("a", "new");
+        Assert.Equal("once", await third.TakeAsync());
+
+        async Task LeaveOpenAsync(Wire member, string payload)
+        {
+            await publisher.PublishAsync("a", payload);
+            await member.ReceiveAsync();
+            for (var number = 0; number < 50; number++)
+            {
+                await publisher.PublishAsync("a", "passing");
+                await member.TakeAsync();
+            }
+        }
+    }
+
     private static async Task<long> CountAsync(NatsClient nats, string stream) =>
         (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
 }

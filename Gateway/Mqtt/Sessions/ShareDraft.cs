@@ -140,12 +140,12 @@ internal sealed class ShareDraft
         }
     }
 
-    /// <summary>Gives up a member's messages up to a sequence, before it is dismissed.</summary>
-    public void Drop(long id, ulong last)
+    /// <summary>Gives up some of a member's messages, before it is dismissed.</summary>
+    public void Drop(long id, ulong[]? sequences)
     {
-        if (_members.Find(id) is { } member)
+        if (sequences is not null && _members.Find(id) is { } member)
         {
-            _members.Replace(member with { Taken = Array.FindAll(member.Taken, sequence => sequence > last) });
+            _members.Replace(member with { Taken = [.. member.Taken.Except(sequences)] });
         }
     }
 

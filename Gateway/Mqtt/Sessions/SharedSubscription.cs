@@ -292,7 +292,7 @@ internal sealed partial class SharedSubscription : ILogReader
         Array.ForEach(members, member => member.WriteTo(draft, end, hasRoom));
         foreach (var dismissal in dismissals)
         {
-            draft.Drop(dismissal.Id, dismissal.LastDropped);
+            draft.Drop(dismissal.Id, dismissal.Dropped);
             draft.Dismiss(dismissal.Id, dismissal.Stays);
         }
 

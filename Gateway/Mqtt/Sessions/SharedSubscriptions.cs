@@ -178,6 +178,6 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
 /// <param name="Stays">Whether messages wait for it while it is away.</param>
 internal readonly record struct Dismissal(long Id, bool Stays)
 {
-    /// <summary>Its messages up to this sequence go to no other member.</summary>
-    public ulong LastDropped { get; init; }
+    /// <summary>Those of its messages that go to no other member; null for none.</summary>
+    public ulong[]? Dropped { get; init; }
 }

@@ -101,7 +101,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
                 entry.PassedCount = former?.Floor == entry.Floor && former.Holder?.Id == entry.Holder?.Id ? former.PassedCount : 0;
-                entry.WasHandedOn = former?.Floor == entry.Floor && former.WasHandedOn;
+                entry.HandedOn = former?.Floor == entry.Floor ? former.HandedOn : null;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -417,10 +417,12 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
 
         var last = await SkipAsync(entry, from, passed - max);
+        int droppedCount;
         if (entry.Holder is { } member)
         {
-            shares.Dismiss(record.ClientId, new Dismissal(member.Id, Stays: true) { LastDropped = entry.WasHandedOn ? last : 0 });
-            (entry.PassedCount, entry.WasHandedOn) = (0, true);
+            ulong[] dropped = [.. member.Taken.Intersect(entry.HandedOn ?? []).Where(sequence => sequence <= last)];
+            shares.Dismiss(record.ClientId, new Dismissal(member.Id, Stays: true) { Dropped = dropped });
+            (entry.PassedCount, entry.HandedOn, droppedCount) = (0, entry.HandedOn ?? member.Taken, dropped.Length);
         }
         else
         {
@@ -430,11 +432,13 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 return false;
             }
 
+            droppedCount = record.Sent.Count(one => !one.IsReleased && IsDropped(one));
+
             bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
         }
 
         stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
-        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max);
+        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, droppedCount);
         return false;
     }
 
@@ -457,8 +461,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     }
 
     [LoggerMessage(3413, LogLevel.Warning,
-        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged that more than {Limit} have passed")]
-    private static partial void LogPassed(ILogger logger, string client, string account, int limit);
+        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged that more than {Limit} have passed. "
+        + "Messages dropped: {Count}")]
+    private static partial void LogPassed(ILogger logger, string client, string account, int limit, int count);
 
     [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
     private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
@@ -508,7 +513,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         /// <summary>Sweeps in a row in which too many messages had passed the oldest open one.</summary>
         public int PassedCount { get; set; }
 
-        /// <summary>Whether this sweeper has taken that message from a member before.</summary>
-        public bool WasHandedOn { get; set; }
+        /// <summary>The messages that a member had when this sweeper first took that one from it; null if it has not.</summary>
+        public ulong[]? HandedOn { get; set; }
     }
 }
