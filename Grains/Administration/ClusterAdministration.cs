@@ -175,12 +175,15 @@ public sealed partial class ClusterAdministration(
 
         var own = metadata.Silos.Find(host.Services.Store.Identity.Silo);
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
-        var unanswered = new List<string>();
+        var (unanswered, withoutFacts) = (new List<string>(), new List<string>());
         var asking = silos.AskAsync(
-            alive.Keys.Where(_ => withDisks || withTroubles || host.ZoneTag.Length > 0 || host.AbsentPeers.Count > 0), [],
+            alive.Keys.Where(_ => withDisks || withTroubles || host.ZoneTag.Length > 0 || host.AbsentPeers.Count > 0), withoutFacts,
             _ => replicas.DescribeServerAsync(withDisks), (_, silo) => silo.DescribeServerAsync(withDisks));
         var answers = await silos.AskAsync(alive.Keys, unanswered, _ => replicas.ReadAsync(), (_, silo) => silo.DescribeReplicasAsync());
         var facts = (await asking).ToDictionary(answer => alive[answer.Key], static answer => answer.Value);
+
+        // A server's troubles are among its facts, so without those it must not pass for well.
+        unanswered = withTroubles ? [.. unanswered.Union(withoutFacts, StringComparer.Ordinal)] : unanswered;
         foreach (var (silo, server) in host.ZoneTag.Length > 0 ? facts : [])
         {
             // The log has tags only from their first use on.

@@ -59,6 +59,20 @@ public sealed class SilentServerTests
         }
     }
 
+    [Fact]
+    public async Task ServerThatTellsItsReplicasButNotItsTroubles_HasNotAnswered()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2);
+        var (host, other) = (cluster.Servers.First().Host, cluster.Servers.Last());
+        await MemoryCluster.UntilAsync(() => host.Services.Liveness.IsAlive(other.Host.Life.Silo));
+        var grains = Proxy.Of<IGrainFactory>((_, _) => Proxy.Of<ISiloGrain>((method, _) =>
+            method == nameof(ISiloGrain.DescribeReplicasAsync) ? new ReplicaReader(other.Host).ReadAsync() : throw new TimeoutException()));
+        var administration = new ClusterAdministration(
+            host, new ReplicaReader(host), new SiloCalls(host, grains, new FakeTimeProvider(), NullLogger<SiloCalls>.Instance),
+            new SiloDirectory(new CurrentSilo()), NullLogger<ClusterAdministration>.Instance);
+        Assert.Equal([other.Name], (await administration.DescribeAsync(withDisks: false)).Unanswered);
+    }
+
     public class Proxy : DispatchProxy
     {
         private Func<string, object?[], object> _answer = null!;
