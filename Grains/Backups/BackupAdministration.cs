@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
@@ -47,7 +48,7 @@ public sealed class BackupAdministration(
             var end = new Generation { Remarks = { listed.Remarks, unfinished } };
             foreach (var channel in listed.Channels.Where(static channel => !channel.IsUnfinished))
             {
-                end.Remarks.Add(await WriteAsync(channel, target, cancellation));
+                end.Remarks.Add(await WriteAsync(channel, mayLackStreams, target, cancellation));
             }
 
             await BackupPartHeader.WriteAsync(target, BackupPart.End, end.ToByteArray(), cancellation);
@@ -65,7 +66,17 @@ public sealed class BackupAdministration(
         return new AdminResult { Outcome = AdminOutcome.Done, Message = FormattableString.Invariant($"The backup of {takenAt.UtcDateTime:u} is saved.") };
     }
 
-    public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern) => (await FindAsync(pattern)).ToByteArray();
+    public async Task<ReadOnlyMemory<byte>> ListAsync(string pattern)
+    {
+        var listed = await FindAsync(pattern);
+        foreach (var channel in listed.Channels)
+        {
+            // A restore reads each channel that must be open, and would wait in turn for all whose servers are down.
+            channel.MustBeOpen = channel.MustBeOpen && !host.Registry.IsAbsent(new ChannelName(channel.Name));
+        }
+
+        return listed.ToByteArray();
+    }
 
     public async Task<ReadOnlyMemory<byte>> PinAsync(string pattern) => (await FixAsync(pattern, SearchTime)).ToByteArray();
 
@@ -100,7 +111,7 @@ public sealed class BackupAdministration(
         new BackupMoment(host, grains, _holders, time, () => FindAsync(pattern), searchTime).FixAsync();
 
     /// <summary>Writes the parts of one channel, and returns what is wrong with it.</summary>
-    private async Task<Remark[]> WriteAsync(SavedChannel channel, Stream target, CancellationToken cancellation)
+    private async Task<Remark[]> WriteAsync(SavedChannel channel, bool mayLackStreams, Stream target, CancellationToken cancellation)
     {
         if (channel.Absence.Length > 0)
         {
@@ -113,6 +124,12 @@ public sealed class BackupAdministration(
             await BackupPartHeader.WriteStartAsync(target, channel, cancellation);
             var state = await copy.CopyAsync(batches => BackupPartHeader.WriteAsync(target, BackupPart.Messages, batches, cancellation));
             await BackupPartHeader.WriteAsync(target, BackupPart.State, state, cancellation);
+        }
+
+        if (!mayLackStreams && copy.IsHalfRestored)
+        {
+            // An older command reads no remarks, and would replace its good file.
+            throw new IOException(BackupRemarks.Closed(channel).Text);
         }
 
         return copy.IsHalfRestored ? [BackupRemarks.Closed(channel)] : copy.IsLate ? [BackupRemarks.Late(channel)] : [];
@@ -146,7 +163,7 @@ public sealed class BackupAdministration(
         var head = MakeHead(level);
         head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
         var records = channels.ConvertAll(static channel => channel.ToRecord());
-        records.ForEach(channel => channel.MustBeOpen = channel.Creation.IsEmpty && options.Mirror is null);
+        records.ForEach(channel => channel.MustBeOpen = channel.Creation.IsEmpty && options.Mirror is not { CopiesChannels: true });
         return new Generation { Head = head, Channels = { CopyOrder.CopiesFirst(records) } };
     }
 

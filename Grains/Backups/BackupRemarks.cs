@@ -31,7 +31,8 @@ internal static class BackupRemarks
 
     public static Remark Closed(SavedChannel channel) => new()
     {
-        Text = $"The {NameOf(channel)} may lack messages: it is being restored. If its restore or its live copy has broken off, delete it.",
+        Text = $"The {NameOf(channel)} may lack messages: its live copy or its restore is not finished. "
+            + $"Keep a live copy with \"bayou mirror finish --force --channel {channel.Name}\". If it is a restore that has broken off, delete it.",
         IsFault = true,
     };
 

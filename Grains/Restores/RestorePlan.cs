@@ -33,16 +33,21 @@ public sealed class RestorePlan
         .GroupBy(static channel => ServerStreams.IsOfMqtt(channel.Stream) ? (ChannelKey.Parse(channel.Name).Account, "") : ("", channel.Name))
         .Select(step => step.Select(Missing.Only).ToArray());
 
+    /// <summary>Makes the plan. Only a restore that skips existing channels reads them, since any other is refused for them anyway.</summary>
     /// <exception cref="IOException">The cluster has a part of a stream, from a restore that is not finished.</exception>
-    public static async Task<RestorePlan> MakeAsync(SavedGeneration backup, IBackupSource cluster)
+    public static async Task<RestorePlan> MakeAsync(SavedGeneration backup, IBackupSource cluster, bool skipsExisting)
     {
         var plan = new RestorePlan(backup, Generation.Parser.ParseFrom((await cluster.ListAsync(ChannelPattern.All)).Span).Channels);
         foreach (var rival in backup.Content.Channels.SelectMany(plan.RivalsOf))
         {
-            if (rival.IsUnfinished || (rival.MustBeOpen && await IsHalfRestoredAsync(rival, cluster)))
+            if (rival.IsUnfinished)
             {
-                throw new IOException(
-                    $"An earlier restore of {rival.Stream} is not finished. If it has broken off, delete the {(rival.IsUnfinished ? "stream" : "channel")}.");
+                throw new IOException($"An earlier restore of {rival.Stream} is not finished. If it has broken off, delete the stream.");
+            }
+
+            if (skipsExisting && rival.MustBeOpen && await IsHalfRestoredAsync(rival, cluster))
+            {
+                throw new IOException(BackupRemarks.Closed(rival).Text);
             }
         }
 

@@ -55,7 +55,7 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         var chosen = folder is not null ? await _place.SelectAsync(parse, folder)
             : file is { CanSeek: true } ? _place.Select(parse, BackupFile.Open(file, Path.GetFileName(from)))
             : throw new IOException("The backup is checked before anything is changed, and so read twice. Save it to a file, and name that.");
-        var plan = await RestorePlan.MakeAsync(chosen, new RemoteBackupSource(client, cancellation));
+        var plan = await RestorePlan.MakeAsync(chosen, new RemoteBackupSource(client, cancellation), parse.GetValue(_skip));
         var (missing, existing) = (plan.Missing, plan.Existing);
         if (existing.Streams.Count > 0 && !parse.GetValue(_skip))
         {

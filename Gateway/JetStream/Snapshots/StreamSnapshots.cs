@@ -134,7 +134,7 @@ internal sealed class StreamSnapshots(
             }
 
             // Without its pin the stream was read by its name, which may have passed to another one.
-            if (!isPinned && (await streams.FindAsync(stream.Name))?.Created != stream.Created)
+            if (!isPinned && await IsReplacedAsync(stream, stats))
             {
                 replies.SendStatus(request.DeliverSubject, "500 Stream Deleted");
                 return;
@@ -222,6 +222,12 @@ internal sealed class StreamSnapshots(
             after = page.Last;
         }
     }
+
+    /// <summary>Compares the groups, since a channel has no time of creation and a restored stream keeps its own. An older server tells no group.</summary>
+    private async Task<bool> IsReplacedAsync(StreamSettings stream, StreamStats? before) =>
+        before?.Group is { Number: > 0 } former && (await InspectAsync(stream, new StreamQuestion()))?.Group is { Number: > 0 } present
+            ? present.Number != former.Number
+            : (await streams.FindAsync(stream.Name))?.Created != stream.Created;
 
     private Task<StreamStats?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));

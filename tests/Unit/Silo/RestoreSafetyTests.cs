@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.Text;
 using System.Text.Json;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Hosting;
 using Bayou.Import.Blocks;
@@ -21,6 +22,7 @@ public sealed class RestoreSafetyTests : IAsyncLifetime
     private BayouServer _server = null!;
     private NatsConnection _client = null!;
     private Func<Task>? _beforeEndOfRestore;
+    private int _captureCount;
 
     public async ValueTask InitializeAsync()
     {
@@ -110,14 +112,47 @@ public sealed class RestoreSafetyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task SnapshotOfAStreamThatIsMadeAgain_DoesNotGoOnWithTheNewOne()
+    public async Task RestoreThatSkipsNothing_IsRefusedWithoutReadingAChannel()
+    {
+        var file = await BackUpChannelAsync();
+        _captureCount = 0;
+        Assert.Equal((AdminExitCode.Refused, 0), (await RunAsync("restore", "--from", file), _captureCount));
+    }
+
+    /// <summary>A channel that is being restored has the state of a live copy, and this server has no block for one.</summary>
+    [Fact]
+    public async Task CopyThatIsNotFollowed_FailsBackups_UntilItIsFinishedAsTheyAdvise()
+    {
+        var file = await BackUpChannelAsync();
+        await RunAsync("channel", "delete", "S", "--yes");
+        await using var said = new StringWriter();
+        var (ofOlderCommand, afterwards) = ("", (Finish: -1, Backup: -1));
+        _beforeEndOfRestore = async () =>
+        {
+            await RunAsync(said, "backup", file);
+            await RunAsync(said, "restore", "--from", file, "--skip-existing");
+            ofOlderCommand = (await _client.RequestAsync("$JS.API.BAYOU.backup", [])).Text;
+            afterwards = (await RunAsync("mirror", "finish", "--force", "--channel", "S"), await RunAsync("backup", _directory.File("later.backup")));
+        };
+        await RunAsync("restore", "--from", file);
+        Assert.Multiple(
+            () => Assert.Equal(2, said.ToString().AsSpan().Count("bayou mirror finish --force --channel S")),
+            () => Assert.Contains("\"error\"", ofOlderCommand, StringComparison.Ordinal),
+            () => Assert.Equal((AdminExitCode.Done, AdminExitCode.Done), afterwards));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task SnapshotOfAStreamThatIsMadeAgain_DoesNotGoOnWithTheNewOne(bool isRestored)
     {
         await FillAsync(bytes: 300_000);
+        await RunAsync("backup", _directory.File("all.backup"));
         var receiver = _client.Subscribe("backup");
         await AskAsync("STREAM.SNAPSHOT.S", """{"deliver_subject":"backup","chunk_size":1024,"window_size":1024}""");
         var chunk = await receiver.NextAsync();
         await AskAsync("STREAM.DELETE.S");
-        await FillAsync(bytes: 1);
+        await (isRestored ? RunAsync("restore", "--from", _directory.File("all.backup")) : FillAsync(bytes: 1));
         for (; chunk.Payload.Length > 0; chunk = await receiver.NextAsync())
         {
             _client.Publish(chunk.ReplyTo, []);
@@ -136,8 +171,18 @@ public sealed class RestoreSafetyTests : IAsyncLifetime
     private async Task<JsonElement> AskAsync(string request, string body = "") =>
         JsonElement.Parse((await _client.RequestAsync($"$JS.API.{request}", Encoding.UTF8.GetBytes(body))).Payload);
 
-    private Task<int> RunAsync(params string[] arguments) =>
-        AdminCommand.RunAsync([.. arguments, "--server", $"nats://127.0.0.1:{_server.Url.Port}"], TextWriter.Null, TextWriter.Null);
+    private async Task<string> BackUpChannelAsync()
+    {
+        var file = _directory.File("all.backup");
+        await (await StanClient.ConnectAsync(_client, "publisher")).PublishAsync("S", 1, 3);
+        Assert.Equal(AdminExitCode.Done, await RunAsync("backup", file));
+        return file;
+    }
+
+    private Task<int> RunAsync(params string[] arguments) => RunAsync(TextWriter.Null, arguments);
+
+    private Task<int> RunAsync(TextWriter said, params string[] arguments) =>
+        AdminCommand.RunAsync([.. arguments, "--server", $"nats://127.0.0.1:{_server.Url.Port}"], said, said);
 
     /// <summary>Restores an empty stream from a backup with one more file, and returns the answer.</summary>
     private async Task<string> UploadAsync((string File, string Content) added, string stream = "S")
@@ -168,6 +213,7 @@ public sealed class RestoreSafetyTests : IAsyncLifetime
 
     private async Task HoldAsync(IOutgoingGrainCallContext call)
     {
+        Interlocked.Add(ref _captureCount, call.MethodName == nameof(IChannelGrain.CaptureAsync) ? 1 : 0);
         if (call.MethodName == nameof(IStreamGrain.EndRestoreAsync) && Interlocked.Exchange(ref _beforeEndOfRestore, null) is { } act)
         {
             await act();
