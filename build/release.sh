@@ -29,6 +29,15 @@ check() {
   esac
 }
 
+# try <program>: no test runs the single file, which differs from what the tests start. Uses the ports 24611 and 24621 of 127.0.0.1.
+try() {
+  "$1" -js -sd "$WORK/trial" -a 127.0.0.1 -p 24611 -m 24621 -l "$WORK/trial.log" &
+  local server=$! status=0
+  curl -fs -o /dev/null --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:24621/healthz &&
+    bench/Load/bin/Release/net10.0/bayou-load js-consume --server nats://127.0.0.1:24611 -n 20000 --repeat 1 --quiet >/dev/null || status=$?
+  kill "$server" && wait "$server" && ((status == 0)) || fail "$1 does not store and deliver messages."
+}
+
 # archive <system>
 archive() {
   local name="bayou-$VERSION-$1" counts=
@@ -38,6 +47,7 @@ archive() {
     COUNTS=$counts bench/Start/record.sh
   fi
   dotnet publish Silo -p:PublishProfile="$1" -p:CountsProfile="$counts" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
+  [[ -z $counts ]] || try "$WORK/$name/bayou"
   cp -r LICENSE README.md CHANGELOG.md SECURITY.md docs deploy "$WORK/$name"
   case $1 in
     win-*) (cd "$WORK" && zip -qr "$OUT/$name.zip" "$name") ;;

@@ -275,6 +275,7 @@ internal sealed class JournalWriter : IDisposable
         return bytes;
     }
 
+    /// <summary>Called before each use of the disk, so that a server whose disk hangs gives up leading. The batch's sync ends the time.</summary>
     private long BeginWriting()
     {
         var start = _time.GetTimestamp();
@@ -326,6 +327,7 @@ internal sealed class JournalWriter : IDisposable
     /// <summary>Closes the file and opens the next. The next exists durably before the closing batch says so.</summary>
     private void Roll()
     {
+        BeginWriting();
         var next = _files.Create(_position.File + 1);
         var writes = _batch.ToArray();
         _batch.Clear();
@@ -362,6 +364,7 @@ internal sealed class JournalWriter : IDisposable
             return;
         }
 
+        BeginWriting();
         var step = Math.Min(_files.FillBytes, (long)BitOperations.RoundUpToPowerOf2((ulong)(BatchesPerGrowth * batchBytes)));
         _fileLength = (length + step - 1) / step * step;
         _file.Extend(_fileLength);

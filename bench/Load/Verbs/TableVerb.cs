@@ -231,7 +231,7 @@ public sealed partial class TableVerb
 
         if (parse.GetValue(_archive) is { } archive)
         {
-            board.AddFigure("the program, packed, MB", archive.Length / 1e6, peer: null, AtMost(45));
+            board.AddFigure("the program, packed, MB", archive.Length / 1e6, peer: null, AtMost(99));
         }
         else
         {

@@ -12,6 +12,9 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
     /// <summary>Whether writes are dropped, so that a test can measure the cost of the store itself.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>Runs in each sync of a file.</summary>
+    public Action? Syncing { get; set; }
+
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -66,6 +69,7 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
         public void Sync()
         {
             Check(disk.FailsSyncs);
+            disk.Syncing?.Invoke();
             if (!disk.IsSilent)
             {
                 file.Sync();

@@ -1,6 +1,7 @@
 using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static Bayou.Unit.Storage.StoreFixture;
 
@@ -16,6 +17,30 @@ public sealed class SiloStoreTests
         Assert.Equal(Small.NewSiloId, store.Identity.Silo);
         Assert.Equal(1UL, store.Identity.Epoch);
         Assert.Empty(store.Groups);
+    }
+
+    [Fact]
+    public void SyncThatHangs_IsAStall_AlsoWhileTheJournalGrowsOrRolls()
+    {
+        var (time, stalls) = (new FakeTimeProvider(), new List<bool>());
+        using var disk = new FaultyDisk(new MemoryDisk());
+        using var store = SiloStore.Open(disk, Small, static e => throw new InvalidOperationException("unexpected failure", e), time: time);
+        disk.Syncing = () =>
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            stalls.Add(store.IsStalled(TimeSpan.FromSeconds(1)));
+        };
+
+        const int Writes = 40;
+        for (var index = 1ul; index <= Writes; index++)
+        {
+            store.Commit(Write(Orders, Entry(index, bytes: 2000)));
+        }
+
+        disk.Syncing = null;
+        Assert.True(stalls.Count > Writes + 2);
+        Assert.DoesNotContain(false, stalls);
+        Assert.False(store.IsStalled(TimeSpan.Zero));
     }
 
     [Fact]
