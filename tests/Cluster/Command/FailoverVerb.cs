@@ -16,7 +16,7 @@ internal static class FailoverVerb
     {
         var rounds = new Option<int>("--rounds") { Description = "How often the leader goes away, each way", DefaultValueFactory = static _ => 30 };
         var logs = new Option<DirectoryInfo?>("--logs") { Description = "Directory for the servers' logs" };
-        var command = new System.CommandLine.Command(Name, "Measure the time from the end of a leader to the next acknowledged publish, and the pause in deliveries");
+        var command = new System.CommandLine.Command(Name, "Measure how long publishes and deliveries pause when their leader ends");
         command.Options.Add(rounds);
         command.Options.Add(logs);
         command.SetAction((parse, _) => MeasureAsync(parse.GetValue(rounds), parse.GetValue(logs)));

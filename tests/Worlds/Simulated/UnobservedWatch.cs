@@ -35,6 +35,7 @@ internal sealed class UnobservedWatch : IDisposable
     public List<Finding> Collect()
     {
         FixedRuntime.Pool.Clear();
+        KestrelAbortTimer.RemoveAll();
         GC.Collect();
         GC.WaitForPendingFinalizers();
         return

@@ -110,6 +110,11 @@ public sealed class LostAndDamagedTests
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         await cluster.EndAsync(isKilled: false, cluster.Named("s0"), cluster.Named("s1"));
+
+        // If the last server were left leading, the damaged one would keep it in office. It gives that up only when it is asked.
+        await MemoryCluster.InsistAsync(async () =>
+            (await cluster.AdministrationAt("s2").RemoveAsync("s0", dryRun: true)).Message.Contains("bayou recover", StringComparison.Ordinal)
+            && !cluster.Named("s2").Host.Metadata.IsLeading);
         cluster.HasDamage = true;
         cluster.Damage("s1", GroupId.Metadata, HardState);
         var starting = cluster.RestoreAsync("s1");
