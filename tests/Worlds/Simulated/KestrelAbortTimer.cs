@@ -14,7 +14,7 @@ internal static class KestrelAbortTimer
     /// <summary>Call it when a world has ended.</summary>
     public static void RemoveAll()
     {
-        var type = typeof(Timer).Assembly.GetType("System.Threading.TimerQueue", throwOnError: true)!;
+        var type = typeof(object).Assembly.GetType("System.Threading.TimerQueue", throwOnError: true)!;
         var queues = type.GetProperty("Instances", Any)?.GetValue(null) as object[] ?? throw new NotSupportedException("This runtime has other timers.");
         foreach (var first in queues.SelectMany(static queue => (object?[])[Read(queue, "_shortTimers"), Read(queue, "_longTimers")]).ToList())
         {
