@@ -17,7 +17,8 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
     public const string Busy = "busy";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan LeadIn = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The rows without a neighbour come before those that are held against them.</summary>
@@ -49,10 +50,11 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
             Recovery.AwaitPlacement(servers);
         }
 
+        WarmUp(servers);
         using Crew crew = new(servers.Url, Timeout), neighbourCrew = new(servers.Url, Timeout);
         var (subject, small) = (CreateStream(servers, crew).Subject, WorkloadOf(128, PayloadKind.Json));
         var neighbour = Prepare?.Invoke(new Neighbours(servers, neighbourCrew, duration, scale)) ?? Neighbours.None();
-        new RatePublisher(servers.Urls, subject, small with { Duration = WarmUp }, RatePublisher.DefaultRate).Publish(CancellationToken.None);
+        new RatePublisher(servers.Urls, subject, small with { Duration = LeadIn }, RatePublisher.DefaultRate).Publish(CancellationToken.None);
         var publisher = new RatePublisher(servers.Urls, subject, small, RatePublisher.DefaultRate);
         neighbour.Begin?.Invoke();
 
@@ -74,6 +76,13 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
         });
         crew.Run();
         return new RunResult([.. times, .. work]);
+    }
+
+    /// <summary>Storing a neighbour's data warms a server up, so rows without one would look slow unless all had more work than that.</summary>
+    private static void WarmUp(Servers servers)
+    {
+        var workload = WorkloadOf(128, PayloadKind.Json) with { Duration = WarmUpTime, Publishers = 10 };
+        new LogPublishScenario(workload, window: 1, crew => CreateStream(servers, crew)).Run(servers.Context);
     }
 
     /// <summary>Counts the seconds of the row, those in which the neighbour got on, and its bytes.</summary>
