@@ -9,9 +9,9 @@ internal static class ServerRecords
     /// <summary>Writes the busy methods with their counts, or else the generic ones.</summary>
     public static (int Written, int LeftOut) WriteProfile(string folder, string path, bool withCounts)
     {
-        var listed = Directory.GetFiles(folder, "*.methods").SelectMany(File.ReadLines).Distinct(StringComparer.Ordinal).Select(MethodName.Parse).ToList();
+        var listed = FilesOf(folder, "methods").SelectMany(File.ReadLines).Distinct(StringComparer.Ordinal).Select(MethodName.Parse).ToList();
         var methods = withCounts
-            ? FindBusy(listed.ToLookup(static method => method.Title, StringComparer.Ordinal), Counts.Read(Directory.GetFiles(folder, "*.counts"))).ToList()
+            ? FindBusy(listed.ToLookup(static method => method.Title, StringComparer.Ordinal), Counts.Read(FilesOf(folder, "counts"))).ToList()
             : [.. listed.Where(static method => method.IsGeneric).Select(static method => ((Func<MethodName>)(() => method), (Counts?)null))];
         var writer = new ProfileWriter();
         var written = methods.Count(method => writer.TryAdd(method.Name, method.Counts));
@@ -23,6 +23,9 @@ internal static class ServerRecords
         writer.Save(path);
         return (written, methods.Count - written);
     }
+
+    /// <summary>In order, so that the same records give the same profile.</summary>
+    private static IEnumerable<string> FilesOf(string folder, string kind) => Directory.GetFiles(folder, $"*.{kind}").Order(StringComparer.Ordinal);
 
     private static IEnumerable<(Func<MethodName> Name, Counts? Counts)> FindBusy(ILookup<string, MethodName> listed, Dictionary<string, Counts> all) =>
         from pair in all
