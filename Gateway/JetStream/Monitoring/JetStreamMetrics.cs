@@ -100,12 +100,12 @@ internal static class JetStreamMetrics
         }
     }
 
-    /// <summary>The streams of an account whose letters wait for an operator, by the rule of <c>bayou cluster status</c>.</summary>
+    /// <summary>The streams of an account whose letters wait for an operator.</summary>
     private static IEnumerable<StreamDetail> FindLetterBoxes(IReadOnlyList<StreamDetail> streams)
     {
         var names = streams.SelectMany(static stream => stream.ConsumerDetail ?? []).Select(static consumer => consumer.DeadLetters?.Stream)
             .ToHashSet(StringComparer.Ordinal);
-        return streams.Where(stream => names.Contains(stream.Name) && stream.State.ConsumerCount == 0 && stream.Config is not { DenyDelete: true });
+        return streams.Where(stream => names.Contains(stream.Name) && LetterBox.NeedsOperator(stream.State.ConsumerCount, stream.Config is { DenyDelete: true }));
     }
 
     /// <summary>The labels of each reason in a stream's info. Two sources with the same name and reason make one series.</summary>
