@@ -30,6 +30,9 @@ public sealed class SourceChannel
     /// <summary>Messages from the Raft log, decrypted. A message that is also in the store is read from the store.</summary>
     internal IReadOnlyList<ChannelMessage> Later { get; init; } = [];
 
+    /// <inheritdoc cref="Cluster.ChannelHistory.LastOfSnapshot"/>
+    internal ulong LastOfSnapshot { get; init; }
+
     /// <summary>
     /// Reads the messages in order, from the store on each call. Sequences are skipped where the store has no message; unreadable messages are reported.
     /// </summary>
@@ -52,6 +55,13 @@ public sealed class SourceChannel
                 last = message.Sequence;
                 yield return new SourceMessage(message.Sequence, message.Timestamp, message.Reply.Memory, data);
             }
+        }
+
+        // A node saves the leader's snapshot first, and then fetches its messages.
+        if (last < LastOfSnapshot)
+        {
+            report(new Damage(
+                Name, 0, $"its messages end at {last}, and the Raft snapshot knows of messages up to {LastOfSnapshot}. Another node may have them"));
         }
 
         // The Raft log reached the disk before the files did, so it may have newer messages.

@@ -20,18 +20,30 @@ internal sealed class ChannelHistory(ulong lastStored)
     /// <summary>Messages that are not in the channel's files.</summary>
     public IReadOnlyList<ChannelMessage> Messages => _messages;
 
+    /// <summary>The last sequence that the channel has given.</summary>
+    public ulong LastSequence { get; private set; }
+
+    /// <summary>The last message of the snapshot, which only the files can have; 0 if it names none.</summary>
+    public ulong LastOfSnapshot { get; private set; }
+
     public void Publish(ChannelMessage message)
     {
+        LastSequence = Math.Max(LastSequence, message.Sequence);
         if (message.Sequence > lastStored)
         {
             _messages.Add(message);
         }
     }
 
-    public void Restore(SubscriptionSnapshot snapshot)
+    public void Restore(ChannelSnapshot snapshot)
     {
-        var subscription = Subscriptions.Create(snapshot.State);
-        subscription.Pending.UnionWith(snapshot.Pending);
+        (LastSequence, LastOfSnapshot) = (snapshot.Last, snapshot.First <= snapshot.Last ? snapshot.Last : 0);
+        foreach (var saved in snapshot.Subscriptions)
+        {
+            // The last member of a durable group is marked only by the lack of a client.
+            saved.State.IsClosed |= saved.State.ClientId.Length == 0;
+            Subscriptions.Create(saved.State).Pending.UnionWith(saved.Pending);
+        }
     }
 
     public void Subscribe(AddSubscription command)
@@ -51,6 +63,14 @@ internal sealed class ChannelHistory(ulong lastStored)
             AckWaitSeconds = request.AckWaitSeconds,
             IsDurable = isDurable,
         };
+
+        // The server judges a request only after the log. And a snapshot may have the effects of the first commands after it.
+        if ((isQueue && request.DurableName.Contains(':', StringComparison.Ordinal))
+            || Subscriptions.Find(known => !known.State.IsClosed && (known.State.AckInbox == state.AckInbox || IsSameDurable(known.State, state))) is not null)
+        {
+            return;
+        }
+
         if (Subscriptions.Find(known => Resumes(known.State, state)) is { } offline)
         {
             state.Id = offline.State.Id;
@@ -59,9 +79,10 @@ internal sealed class ChannelHistory(ulong lastStored)
             return;
         }
 
-        // A member that joins a group starts at the group's position.
+        // A member that joins a group starts at the group's position. A start beyond the end means the next message.
         var joins = isQueue && Subscriptions.Find(known => IsSameGroup(known.State, state)) is not null;
-        state.LastSent = !joins && request.StartPosition == SequenceStart && request.StartSequence > 0 ? request.StartSequence - 1 : 0;
+        var start = !joins && request.StartPosition == SequenceStart ? request.StartSequence : 0;
+        state.LastSent = Math.Min(Math.Max(start, 1) - 1, LastSequence);
         Subscriptions.Create(state);
     }
 
@@ -136,10 +157,11 @@ internal sealed class ChannelHistory(ulong lastStored)
     }
 
     private static bool Resumes(SubState known, SubState wanted) =>
-        known.IsClosed && wanted.IsDurable
-        && (wanted.QueueGroup.Length > 0
-            ? IsSameGroup(known, wanted)
-            : known.QueueGroup.Length == 0 && known.DurableName == wanted.DurableName && known.ClientId == wanted.ClientId);
+        known.IsClosed && wanted.IsDurable && (wanted.QueueGroup.Length > 0 ? IsSameGroup(known, wanted) : IsSameDurable(known, wanted));
+
+    /// <summary>Whether both are the same durable outside a queue group. The members of a group have no durable name.</summary>
+    private static bool IsSameDurable(SubState one, SubState other) =>
+        one.DurableName.Length > 0 && one.DurableName == other.DurableName && one.ClientId == other.ClientId;
 
     private static bool IsSameGroup(SubState one, SubState other) =>
         one.QueueGroup == other.QueueGroup && one.IsDurable == other.IsDurable;

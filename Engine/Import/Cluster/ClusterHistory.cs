@@ -51,8 +51,7 @@ internal sealed class ClusterHistory
     public SubscriptionRecords SubscriptionsOf(string channel) =>
         _channels.TryGetValue(channel, out var history) ? history.Subscriptions : new SubscriptionRecords();
 
-    public IReadOnlyList<ChannelMessage> MessagesOf(string channel) =>
-        _channels.TryGetValue(channel, out var history) ? history.Messages : [];
+    public ChannelHistory? Find(string channel) => _channels.GetValueOrDefault(channel);
 
     private void Take(in RaftEntry entry, SourceCipher cipher)
     {
@@ -91,11 +90,7 @@ internal sealed class ClusterHistory
 
         foreach (var channel in snapshot.Channels)
         {
-            var history = Open(channel.Channel);
-            foreach (var subscription in channel.Subscriptions)
-            {
-                history.Restore(subscription);
-            }
+            Open(channel.Channel).Restore(channel);
         }
     }
 
@@ -121,6 +116,8 @@ internal sealed class ClusterHistory
                 Find(operation.SentAndAcknowledged.Channel)?.Track(operation.SentAndAcknowledged);
                 break;
             case RaftOperation.Types.Type.Connect:
+                // A client may take the place of its crashed self, for which the log has no disconnect.
+                Disconnect(operation.Connect.Request.ClientId);
                 Connect(operation.Connect.Request);
                 break;
             case RaftOperation.Types.Type.Disconnect:
@@ -144,15 +141,16 @@ internal sealed class ClusterHistory
 
     private void Disconnect(string client)
     {
+        if (!_clients.Remove(client))
+        {
+            return;
+        }
+
         foreach (var channel in _channels.Values)
         {
             channel.EndAllOf(client);
         }
-
-        _clients.Remove(client);
     }
-
-    private ChannelHistory? Find(string channel) => _channels.GetValueOrDefault(channel);
 
     private ChannelHistory Open(string channel)
     {

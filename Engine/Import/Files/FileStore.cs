@@ -103,7 +103,9 @@ internal static class FileStore
                 key,
                 tally)
             {
-                Later = history?.MessagesOf(name) ?? [],
+                Later = history?.Find(name)?.Messages ?? [],
+                LastSequence = history?.Find(name)?.LastSequence ?? 0,
+                LastOfSnapshot = history?.Find(name)?.LastOfSnapshot ?? 0,
             }),
         ];
     }

@@ -11,7 +11,7 @@ internal static class SubscriptionGroups
         var found = new List<SourceSubscription>();
         foreach (var group in stored.GroupBy(KeyOf))
         {
-            if ((group.Key.QueueGroup.Length > 0 ? Gather(group, clients) : Take(group.First(), clients)) is { } subscription)
+            if ((group.Key.QueueGroup.Length > 0 ? Gather(group, clients) : Take(group.Last(), clients)) is { } subscription)
             {
                 found.Add(subscription);
             }
@@ -20,11 +20,14 @@ internal static class SubscriptionGroups
         return found;
     }
 
-    /// <summary>The grouping key: members of a queue group share one, and any other subscription has its own, by its id.</summary>
-    private static (string QueueGroup, bool IsDurable, ulong Number) KeyOf(StoredSubscription subscription) =>
-        subscription.IsQueueMember
-            ? (subscription.State.QueueGroup, subscription.IsDurable, 0)
-            : (string.Empty, subscription.IsDurable, subscription.State.Id);
+    /// <summary>
+    /// The grouping key: members of a queue group share one, and a plain subscription has its own, by its id. A durable is there twice if the record of its
+    /// removal is damaged, and then the newer one counts.
+    /// </summary>
+    private static (string QueueGroup, bool IsDurable, string Client, string Durable, ulong Number) KeyOf(StoredSubscription subscription) =>
+        subscription.IsQueueMember ? (subscription.State.QueueGroup, subscription.IsDurable, "", "", 0)
+        : subscription.State.DurableName.Length > 0 ? ("", true, subscription.State.ClientId, subscription.State.DurableName, 0)
+        : ("", subscription.IsDurable, "", "", subscription.State.Id);
 
     private static SourceSubscription? Take(StoredSubscription stored, IReadOnlySet<string> clients)
     {
@@ -46,7 +49,8 @@ internal static class SubscriptionGroups
         var members = group.Where(member => clients.Contains(member.State.ClientId) && !member.State.IsClosed).ToList();
 
         // The server keeps the last member of a durable group with no client id, or as closed. Any other member without its client is left over from a crash.
-        var shadow = group.FirstOrDefault(member => member.IsDurable && (member.State.ClientId.Length == 0 || member.State.IsClosed));
+        var shadow = group.Where(member => member.IsDurable && (member.State.ClientId.Length == 0 || member.State.IsClosed))
+            .MaxBy(member => member.State.LastSent);
         if (members.Count == 0 && shadow is null)
         {
             return null;

@@ -183,6 +183,86 @@ public sealed class ClusterHistoryTests : IDisposable
         Assert.Equal([9UL, 10UL], subscription.Pending);
     }
 
+    /// <summary>The log has no disconnect for a client that has crashed, and whose successor came before that was noticed.</summary>
+    [Fact]
+    public void ClientThatConnectsAgain_EndsTheSubscriptionsOfItsFormerSelf()
+    {
+        Connect("a");
+        Subscribe("a", durable: "d");
+        Subscribe("a", queue: "g");
+        Track("ack.1", sent: [1, 2], acknowledged: [1]);
+        Connect("a");
+        Subscribe("a", durable: "d");
+        Track("ack.3", sent: [3], acknowledged: [3]);
+        var durable = Assert.Single(SubscriptionsOf("foo"));
+        Assert.Equal((3UL, "ack.3"), (durable.LastSent, Assert.Single(durable.Members).AckInbox));
+        Assert.Equal([2UL], durable.Pending);
+    }
+
+    /// <summary>A request is in the log before it is judged.</summary>
+    [Fact]
+    public void SubscriptionsThatTheServerHasRefused_AreLeftOut()
+    {
+        Connect("a");
+        Subscribe("a", durable: "d");
+        Track("ack.1", sent: [1], acknowledged: []);
+        Subscribe("a", durable: "d");
+        Subscribe("a", durable: "no:name", queue: "g");
+        var durable = Assert.Single(SubscriptionsOf("foo"));
+        Assert.Equal((1UL, "ack.1"), (durable.LastSent, Assert.Single(durable.Members).AckInbox));
+    }
+
+    [Fact]
+    public void StartBeyondTheEnd_MeansTheNextMessage()
+    {
+        Connect("a");
+        Publish("foo", 1, 2);
+        Subscribe("a", durable: "d", start: 1000);
+        Publish("foo", 3, 4, 5);
+        Track("ack.1", sent: [3], acknowledged: [3]);
+        Assert.Equal(3UL, Assert.Single(SubscriptionsOf("foo")).LastSent);
+    }
+
+    /// <summary>A snapshot marks the last member of a durable group by the lack of a client, and not as closed.</summary>
+    [Fact]
+    public void OfflineGroupOfASnapshot_IsResumed_AndCanBeUnsubscribed()
+    {
+        var shadow = new SubState { Id = 9, QueueGroup = "d:g", IsDurable = true, AckInbox = "ack.9", LastSent = 2 };
+        WriteSnapshot(new ChannelSnapshot { Channel = "foo", Subscriptions = { new SubscriptionSnapshot { State = shadow, Pending = { 2 } } } });
+        Connect("a");
+        Subscribe("a", durable: "d", queue: "g");
+        Track("ack.1", sent: [], acknowledged: [2]);
+        var resumed = Assert.Single(SubscriptionsOf("foo"));
+        Assert.Equal((2UL, 0), (resumed.LastSent, resumed.Pending.Count));
+
+        End("ack.1", removes: true);
+        Subscribe("a", durable: "d", queue: "g", start: 1);
+        Assert.Equal(0UL, Assert.Single(SubscriptionsOf("foo")).LastSent);
+    }
+
+    /// <summary>A node saves the leader's snapshot first, and then fetches the messages that it names.</summary>
+    [Theory]
+    [InlineData(1, 2, 0)]
+    [InlineData(1, 5, 1)]
+    [InlineData(4, 5, 1)]
+    [InlineData(6, 5, 0)]
+    public void FilesThatLackMessagesOfTheSnapshot_AreDamaged(ulong first, ulong last, int damaged)
+    {
+        _files.WriteSlice("foo", 1, new StoreBytes().AddMessage(1, [1]).AddMessage(2, [2]));
+        WriteSnapshot(new ChannelSnapshot { Channel = "foo", First = first, Last = last });
+        Publish("foo", last + 1);
+        Assert.Equal([1UL, 2UL, last + 1], Assert.Single(Open().Channels).ReadMessages(_files.Damage.Add).Select(message => message.Sequence));
+        Assert.Equal(damaged, _files.Damage.Count);
+    }
+
+    [Fact]
+    public void ChannelWhoseMessagesHaveAllExpired_KeepsItsLastSequence()
+    {
+        WriteSnapshot(new ChannelSnapshot { Channel = "foo", First = 8, Last = 7 });
+        Connect("a");
+        Assert.Equal(7UL, Assert.Single(Open().Channels).LastSequence);
+    }
+
     [Fact]
     public void DamagedLog_IsRefused()
     {
@@ -284,6 +364,9 @@ public sealed class ClusterHistoryTests : IDisposable
         Type = RaftOperation.Types.Type.Publish,
         Publish = new Batch { Messages = { sequences.Select(sequence => new ChannelMessage { Channel = channel, Sequence = sequence, Timestamp = 1 }) } },
     });
+
+    /// <summary>Writes a snapshot that comes before all commands.</summary>
+    private void WriteSnapshot(ChannelSnapshot channel) => WriteSnapshot("1-0-1700000000000", new RaftSnapshot { Channels = { channel } });
 
     private void WriteSnapshot(string name, RaftSnapshot snapshot)
     {

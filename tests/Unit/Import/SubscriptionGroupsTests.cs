@@ -30,6 +30,25 @@ public sealed class SubscriptionGroupsTests
         Assert.Equal(new SourceMember("alpha", "in.1", "ack.1", 8, 30), Assert.Single(subscription.Members));
     }
 
+    /// <summary>The record of the first one's removal may be damaged.</summary>
+    [Fact]
+    public void DurableThatIsThereTwice_IsTheNewerOne()
+    {
+        Add(New, Durable(1, "alpha", lastSent: 9));
+        Add(New, Durable(2, "alpha", lastSent: 3));
+        Add(New, Durable(3, "beta", lastSent: 5));
+        Assert.Equal([3UL, 5UL], Assemble("alpha").Select(static durable => durable.LastSent));
+    }
+
+    [Fact]
+    public void OfflineGroupThatIsThereTwice_IsTheFurthestOne()
+    {
+        Add(New, Member(1, client: "", "dur:g", isDurable: true));
+        Add(New, Member(2, client: "", "dur:g", isDurable: true));
+        Add(Sent, 2, 7);
+        Assert.Equal(7UL, Assert.Single(Assemble()).LastSent);
+    }
+
     [Fact]
     public void PlainSubscription_GoesWithItsClient()
     {
