@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
 using Bayou.Hosting.Takeover;
-using Bayou.Import.JetStream;
+using Bayou.Import;
 using Bayou.Replication.Formation;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
@@ -70,7 +70,7 @@ internal static class StoreChoice
         }
 
         // Either the streams of nats-server are stale or the other store is from a trial. Only a takeover or a cluster shows that the store is the real one.
-        if (!inFormer.IsMember && !TakeoverNote.Exists(former) && options.Gateway.JetStream.IsEnabled && LocalFiles.Find(named) is not null)
+        if (!inFormer.IsMember && !TakeoverNote.Exists(former) && options.Gateway.JetStream.IsEnabled && StoreTakeover.FindFiles(named, options) is not null)
         {
             throw new IOException(
                 $"{named} has streams of nats-server, and {former} has data of Bayou. Earlier releases used the second one whenever it existed. To go on "
@@ -113,6 +113,13 @@ internal static class StoreChoice
                 && !StagedStore.Exists(directory) && (new MissingFolders(directory).FindObstacle() ?? StagedStore.FindUnfinished(directory)) is { } obstacle)
             {
                 throw new IOException(obstacle);
+            }
+
+            // No refusal, since the configuration of the old server is tested before its store is imported.
+            if (options is { Role: ServerRole.Server, Streaming: { Store: StoreKind.File, Directory: var old } } && !StagedStore.Exists(old)
+                && SourceStore.Exists(old))
+            {
+                warnings.Add($"{old} has a store of nats-streaming-server, on which Bayou does not start: run \"bayou import\" with a new -dir first");
             }
 
             TakeoverChoice.FindDue(options, loaded.NamesDirectory, warnings.Add);

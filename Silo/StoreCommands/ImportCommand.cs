@@ -3,8 +3,8 @@ using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Stores;
+using Bayou.Hosting.Takeover;
 using Bayou.Import;
-using Bayou.Import.JetStream;
 using Bayou.Postgres.Importing;
 
 namespace Bayou.Silo.StoreCommands;
@@ -63,7 +63,7 @@ internal static class ImportCommand
             return "The configuration asks for a store in memory, into which nothing can be imported.";
         }
 
-        if (import.Directories.Count > 1 || (import.From is { } from && !SourceStore.Exists(from) && LocalFiles.Find(from) is not null))
+        if (import.Directories.Count > 1 || (import.From is { } from && !SourceStore.Exists(from) && StoreTakeover.FindFiles(from, options) is not null))
         {
             await NatsImport.RunAsync(import, options, import.KeyFile is null ? "" : Encoding.UTF8.GetString(KeyOf(import, environment)), output);
             return null;

@@ -18,7 +18,7 @@ internal static class NatsImport
     {
         List<IStoreFiles> files =
         [
-            .. import.Directories.Select(static from => LocalFiles.Find(from) ?? throw new SourceException($"{from} has no streams of nats-server."))
+            .. import.Directories.Select(from => StoreTakeover.FindFiles(from, options) ?? throw new SourceException($"{from} has no streams of nats-server."))
                 .DistinctBy(static found => found.Name),
         ];
         var jetStream = options.Gateway.JetStream;

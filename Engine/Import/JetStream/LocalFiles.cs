@@ -15,21 +15,25 @@ public sealed class LocalFiles : IStoreFiles
     /// <summary>Names that begin with a dot count as hidden, and a folder that cannot be read must not pass for an empty one.</summary>
     private static readonly EnumerationOptions Everything = new() { AttributesToSkip = FileAttributes.None, IgnoreInaccessible = false };
 
-    private LocalFiles(string root) => Name = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
+    private LocalFiles(string root, IReadOnlyList<string> nestedAccounts) =>
+        (Name, NestedAccounts) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(root)), nestedAccounts);
 
     /// <summary>The full path of the folder <c>jetstream</c>.</summary>
     public string Name { get; }
 
+    /// <inheritdoc cref="NatsDirectory.NestedAccounts"/>
+    public IReadOnlyList<string> NestedAccounts { get; }
+
     /// <summary>Finds the data in a <c>store_dir</c>, or in the folder <c>jetstream</c> itself; null if there is no stream and no cluster.</summary>
     /// <exception cref="UnauthorizedAccessException">The folder <c>jetstream</c> has one that this user cannot read.</exception>
-    public static LocalFiles? Find(string directory)
+    public static LocalFiles? Find(string directory, params IReadOnlyList<string> nestedAccounts)
     {
         var usual = Path.Combine(directory, Folder);
         try
         {
-            if (HasData(usual, ListsFolder))
+            if (HasData(usual, nestedAccounts, ListsFolder))
             {
-                return new LocalFiles(usual);
+                return new LocalFiles(usual, nestedAccounts);
             }
         }
         catch (UnauthorizedAccessException exception)
@@ -39,7 +43,9 @@ public sealed class LocalFiles : IStoreFiles
         }
 
         // The directory itself may have folders of other programs and users.
-        return HasData(directory, static (parent, name) => Directory.Exists(Path.Combine(parent, name))) ? new LocalFiles(directory) : null;
+        return HasData(directory, nestedAccounts, static (parent, name) => Directory.Exists(Path.Combine(parent, name)))
+            ? new LocalFiles(directory, nestedAccounts)
+            : null;
     }
 
     public IReadOnlyList<StoreEntry> List(string folder) =>
@@ -90,10 +96,11 @@ public sealed class LocalFiles : IStoreFiles
             ? real.Length
             : entry.Length);
 
-    private static bool HasData(string root, Func<string, string, bool> has) => Directory.Exists(root) && Directory.EnumerateDirectories(root).Any(account =>
-        Path.GetFileName(account) != RecoveredFiles
-        && ((has(account, "_js_") && has(Path.Combine(account, "_js_"), "_meta_"))
-            || (has(account, "streams") && Directory.EnumerateDirectories(Path.Combine(account, "streams")).Any())));
+    private static bool HasData(string root, IReadOnlyList<string> nestedAccounts, Func<string, string, bool> has) => Directory.Exists(root)
+        && Directory.EnumerateDirectories(root).Concat(nestedAccounts.Select(account => Path.Join(root, account)).Where(Directory.Exists)).Any(account =>
+            Path.GetFileName(account) != RecoveredFiles
+            && ((has(account, "_js_") && has(Path.Combine(account, "_js_"), "_meta_"))
+                || (has(account, "streams") && Directory.EnumerateDirectories(Path.Combine(account, "streams")).Any())));
 
     /// <summary>Throws where access is denied, which <see cref="Directory.Exists"/> does not.</summary>
     private static bool ListsFolder(string parent, string name) => Directory.EnumerateDirectories(parent, name).Any();

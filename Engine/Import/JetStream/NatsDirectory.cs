@@ -28,16 +28,21 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
     /// <summary>The id by which the cluster's assignments name the server; null if it is not known, since no file has it.</summary>
     public string? Id { get; init; }
 
+    /// <summary>The accounts with a slash in their names. Each part is a folder, so no listing tells them from a copy that an operator has left.</summary>
+    public IReadOnlyList<string> NestedAccounts { get; init; } = [];
+
     /// <summary>Whether the server was part of a cluster. Its folders then do not say which streams exist, and may lag behind.</summary>
     public bool IsOfCluster => Groups is not null;
 
     /// <summary>The account and name of each stream that has a folder. A leading dot marks one that was being deleted.</summary>
     internal IEnumerable<(string Account, string Stream)> StreamNames =>
-        _root.Folders.SelectMany(account => StreamsOf(account).Folders.Where(static name => !name.StartsWith('.')).Select(name => (account, name)));
+        Accounts.SelectMany(account => StreamsOf(account).Folders.Where(static name => !name.StartsWith('.')).Select(name => (account, name)));
 
     /// <summary>The folder of the Raft groups; null for a server alone.</summary>
     internal NatsFolder? Groups =>
-        field ??= _root.Folders.Select(account => _root.Open(account).Open("_js_")).FirstOrDefault(static groups => groups.Has(MetaGroup));
+        field ??= Accounts.Select(account => FolderOf(account).Open("_js_")).FirstOrDefault(static groups => groups.Has(MetaGroup));
+
+    private IEnumerable<string> Accounts => _root.Folders.Concat(NestedAccounts);
 
     /// <summary>Reads the streams of a server alone. Their blocks are only looked at as far as it takes to know which messages there are.</summary>
     /// <exception cref="SourceException">The keys do not fit, or a format is not known.</exception>
@@ -128,7 +133,10 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
     }
 
     private NatsFolder StreamsOf(string account) =>
-        _streams.TryGetValue(account, out var known) ? known : _streams[account] = _root.Open(account).Open("streams");
+        _streams.TryGetValue(account, out var known) ? known : _streams[account] = FolderOf(account).Open("streams");
+
+    private NatsFolder FolderOf(string account) =>
+        account.Split('/', StringSplitOptions.RemoveEmptyEntries).Aggregate(_root, static (folder, name) => folder.Open(name));
 }
 
 internal sealed record StreamFolder(NatsFolder Folder, Description Description, StreamMessages Messages);

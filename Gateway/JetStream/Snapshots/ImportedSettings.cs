@@ -63,8 +63,11 @@ public static class ImportedSettings
         }
 
         var request = new ConsumerCreateRequest { Config = given.GivenName is null ? given with { Name = consumer.Name } : given };
-        var error = ConsumerRules.Settle(
-            request, SettingsCodec.ConfigOf(stream), new Dictionary<string, ConsumerConfig>(StringComparer.Ordinal), new JetStreamLimits(), out var config);
+
+        // Earlier versions let a consumer have fewer replicas than its work queue or stream of interest, and nats-server still starts with it.
+        var owner = SettingsCodec.ConfigOf(stream);
+        owner = given.Replicas > 0 && given.Replicas < owner.Replicas ? owner with { Replicas = given.Replicas } : owner;
+        var error = ConsumerRules.Settle(request, owner, new Dictionary<string, ConsumerConfig>(StringComparer.Ordinal), new JetStreamLimits(), out var config);
         if (error is not null || request.Config.GivenName != consumer.Name)
         {
             throw new InvalidDataException(error?.Description ?? "its settings name another consumer");

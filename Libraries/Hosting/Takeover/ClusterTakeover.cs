@@ -41,7 +41,9 @@ internal sealed class ClusterTakeover
     /// <exception cref="SourceException">The others could not tell which server this one is.</exception>
     public static ClusterTakeover? Of(ServerOptions options, LocalFiles files)
     {
-        if (options.Peers is not { ByRoutes: true } || new NatsDirectory(files, [], static _ => { }) is not { IsOfCluster: true } directory)
+        if (options.Peers is not { ByRoutes: true }
+            || new NatsDirectory(files, StoreTakeover.SecretsOf(options), static _ => { }) { NestedAccounts = files.NestedAccounts }
+                is not { IsOfCluster: true } directory)
         {
             return null;
         }
@@ -52,7 +54,7 @@ internal sealed class ClusterTakeover
         }
 
         var regions = options.Gateway.SuperCluster;
-        var places = regions.IsUsed ? NatsCluster.FindPlaces(new NatsDirectory(files, StoreTakeover.SecretsOf(options), static _ => { })) : null;
+        var places = regions.IsUsed ? NatsCluster.FindPlaces(directory) : null;
         return new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without, RoomOf(options))
         {
             Homes = places is null ? null : ServerHomes.Of(places, regions, options.Takeover.Elsewhere),

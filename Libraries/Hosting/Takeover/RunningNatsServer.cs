@@ -71,7 +71,7 @@ internal static class RunningNatsServer
             var open = Directory.EnumerateFileSystemEntries(Path.Combine(process, "fd")).Select(LinkOf);
             return root == LinkOf($"{Processes}/self/ns/mnt")
                 && (open.Any(file => file.StartsWith(real + '/', StringComparison.Ordinal))
-                    || (StoreOf(arguments, folder) is { } store && LocalFiles.Find(Path.GetFullPath(store, folder)) is { } its
+                    || (StoreOf(arguments, folder) is { } store && LocalFiles.Find(Path.GetFullPath(store, folder), files.NestedAccounts) is { } its
                         && RealPathOf(its.Name) == real));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)

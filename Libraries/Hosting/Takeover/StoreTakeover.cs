@@ -37,6 +37,10 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     public static string[] SecretsOf(ServerOptions server) =>
         [.. ((string[])[server.Gateway.JetStream.EncryptionKey, server.Gateway.JetStream.PreviousKey]).Where(static key => key.Length > 0)];
 
+    /// <summary>Finds the data of nats-server in a directory, with that of the server's accounts; null if there is none.</summary>
+    /// <exception cref="UnauthorizedAccessException">There is a folder that this user cannot read.</exception>
+    public static LocalFiles? FindFiles(string directory, ServerOptions server) => LocalFiles.Find(directory, NestedAccountsOf(server));
+
     /// <summary>Takes over the files of a server alone into the server's directory.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public async Task RunAtStartAsync(LocalFiles files, CancellationToken cancellation)
@@ -89,6 +93,9 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         var seconds = _time.GetElapsedTime(begun).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
         log.Tell($"Took over {plan.Streams.Count} streams into {options.StoreLocation} in {seconds} s. The files of nats-server are unchanged");
     }
+
+    private static string[] NestedAccountsOf(ServerOptions server) =>
+        [.. server.Gateway.Accounts.Select(static account => account.Name).Where(static name => name.Contains('/', StringComparison.Ordinal))];
 
     private static LocalFiles? FindChanged(List<LocalFiles> local, List<string> before) =>
         local.Where((files, place) => files.Fingerprint(withTimes: true) != before[place]).FirstOrDefault();
@@ -183,7 +190,9 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private TakeoverPlan MakePlan(IReadOnlyList<IStoreFiles> servers, TakeoverOccasion occasion, CancellationToken cancellation)
     {
         log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var streams = Read([.. servers.Select(files => new NatsDirectory(files, SecretsOf(options), Report) { Id = IdOf(files, occasion) })], occasion);
+        var directories = servers.Select(
+            files => new NatsDirectory(files, SecretsOf(options), Report) { Id = IdOf(files, occasion), NestedAccounts = NestedAccountsOf(options) });
+        var streams = Read([.. directories], occasion);
         var lenders = servers.Where(static files => files is not LocalFiles).Select(static files => files.Name).ToList();
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
         var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report)

@@ -27,7 +27,7 @@ internal static class TakeoverChoice
         {
             if (isInFiles && !TakeoverNote.Exists(directory))
             {
-                LookAtDefaultDirectory(refuses: isNew && !namesDirectory && directory == new StreamingOptions().Directory, warn);
+                LookAtDefaultDirectory(options, refuses: isNew && !namesDirectory && directory == new StreamingOptions().Directory, warn);
             }
 
             return null;
@@ -35,14 +35,14 @@ internal static class TakeoverChoice
 
         if (isNew && options.Peers is null or { ByRoutes: true })
         {
-            return LocalFiles.Find(source);
+            return StoreTakeover.FindFiles(source, options);
         }
 
         var (refuses, isTakenOver) = (isNew || (isInFiles && CreationNote.Exists(directory)), TakeoverNote.Exists(directory));
         LocalFiles? unread;
         try
         {
-            unread = LocalFiles.Find(source) is { } files && !(isTakenOver && TakeoverNote.Matches(directory, files)) ? files : null;
+            unread = StoreTakeover.FindFiles(source, options) is { } files && !(isTakenOver && TakeoverNote.Matches(directory, files)) ? files : null;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && (isTakenOver || !refuses))
         {
@@ -69,14 +69,14 @@ internal static class TakeoverChoice
     /// Every nats-server of the machine that has no <c>store_dir</c> uses that directory, and any user can write there. So its streams are not taken over
     /// unasked, and stop no server that has a store, or was told where to make one.
     /// </summary>
-    private static void LookAtDefaultDirectory(bool refuses, Action<string> warn)
+    private static void LookAtDefaultDirectory(ServerOptions options, bool refuses, Action<string> warn)
     {
         var usual = Path.Combine(Path.GetTempPath(), "nats");
         var advice = $"To take them over into a new store, set store_dir: \"{usual}\". If they are another server's, name this server's directory in store_dir";
         LocalFiles? unread;
         try
         {
-            unread = LocalFiles.Find(usual);
+            unread = StoreTakeover.FindFiles(usual, options);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

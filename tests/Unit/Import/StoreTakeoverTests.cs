@@ -57,6 +57,34 @@ public sealed class StoreTakeoverTests : IDisposable
         await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, occasion: TakeoverOccasion.Command));
     }
 
+    /// <summary>Each part of such a name is a folder. Other nested folders are no accounts: they may be copies.</summary>
+    [Fact]
+    public async Task AccountWithASlashInItsName_IsTakenOver()
+    {
+        var files = new NatsFiles();
+        foreach (var (path, content) in Stream().Files)
+        {
+            files.Files[path.Replace("$G", "team/b", StringComparison.Ordinal)] = files.Files[$"copy/{path}"] = content;
+        }
+
+        Save(files, "nats");
+        var options = Loading.Options("""jetstream {}, accounts { "team/b": { jetstream: enabled } }""", "-sd", _directory.File("nats"));
+        var found = TakeoverChoice.FindDue(options, namesDirectory: false, _log.Add);
+        Assert.NotNull(found);
+        await new StoreTakeover(options, new TakeoverLog(_log.Add, _log.Add)).RunAtStartAsync(found, TestContext.Current.CancellationToken);
+        var report = Assert.Single(_log, static line => line.Contains("Bayou has", StringComparison.Ordinal));
+        Assert.StartsWith("Stream team/b > S: nats-server had 3 messages", report, StringComparison.Ordinal);
+    }
+
+    /// <summary>nats-server refuses to create such a consumer, and starts with one that an earlier version has created.</summary>
+    [Fact]
+    public async Task ConsumerWithFewerReplicasThanItsStreamOfInterest_IsTakenOver()
+    {
+        var consumer = """{"durable_name":"c","ack_policy":"explicit","num_replicas":1}"""u8.ToArray();
+        await RunAsync(Stream(""","retention":"interest","num_replicas":3""").With("obs/c/meta.inf", consumer));
+        Assert.EndsWith("consumers: 1", _log[^1], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Report_NamesTheMessagesThatHaveExpired()
     {

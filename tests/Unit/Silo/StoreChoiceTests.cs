@@ -167,6 +167,13 @@ public sealed class StoreChoiceTests : IDisposable
     }
 
     [Fact]
+    public void TestOfTheConfiguration_NamesAStoreOfNatsStreaming()
+    {
+        File.WriteAllBytes(Path.Combine(Directory.CreateDirectory(Named).FullName, "server.dat"), []);
+        Assert.Contains(StoreChoice.Rehearse(LoadArguments("-dir", Named)), static warning => warning.Contains("bayou import", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task ServerThatCannotBeBuilt_LeavesNoStore()
     {
         var loaded = LoadArguments("-dir", Path.Combine(Named, "a", "b"));
