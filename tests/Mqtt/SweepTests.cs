@@ -171,6 +171,66 @@ public sealed class SweepTests
         }
     }
 
+    /// <summary>More than a tenth of the limit comes between two sweeps, so each finds too many messages waiting.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task A_member_that_acknowledges_nothing_is_disconnected_before_its_shared_subscription_drops_messages()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var narrow = new Hello(5) { Properties = [0x21, .. Two(1)] };
+        using var hung = await ConnectAsync(await server.GetPortAsync(), narrow);
+        using var slow = await ConnectAsync(server.Port, narrow with { Id = "slow" });
+        using var publisher = await ConnectAsync(server.Port);
+        await hung.SubscribeAsync("$share/g/a", 1);
+        await slow.SubscribeAsync("$share/g/a", 1);
+        await publisher.PublishAsync("a", "0");
+        await hung.ReceiveAsync();
+        var (ending, count) = (hung.ExpectEndAsync(), 1);
+        await Eventually.HoldsAsync(async () =>
+        {
+            await publisher.PublishAsync("a", $"{count++}");
+            return ending.IsCompleted;
+        });
+        await ending;
+
+        var taken = new List<string>();
+        while (taken.Count < 3)
+        {
+            taken.Add(await slow.TakeAsync());
+        }
+
+        Assert.Equal(["1", "0", "2"], taken);
+    }
+
+    /// <summary>Its program fails at that message and connects again, so no connection has it for long.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task A_shared_message_that_goes_from_one_connection_to_the_next_holds_the_log_only_for_max_waiting_others()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var hello = Hello.Lasting();
+        var member = await ConnectAsync(await server.GetPortAsync(), hello);
+        using var publisher = await ConnectAsync(server.Port);
+        await member.SubscribeAsync("$share/g/a", 1);
+        for (var number = 0; number <= 50; number++)
+        {
+            await publisher.PublishAsync("a", $"{number}");
+            await (number == 0 ? (Task)member.ReceiveAsync() : member.TakeAsync());
+        }
+
+        await using var nats = await server.ConnectNatsAsync();
+        var polls = 0;
+        await Eventually.HoldsAsync(async () =>
+        {
+            if (++polls % 100 == 0)
+            {
+                using var former = member;
+                member = await ConnectAsync(server.Port, hello);
+            }
+
+            return await CountAsync(nats, "$MQTT_log") == 0;
+        });
+        member.Dispose();
+    }
+
     private static async Task<long> CountAsync(NatsClient nats, string stream) =>
         (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
 }

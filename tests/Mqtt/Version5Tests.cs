@@ -379,6 +379,35 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal("other", await second.TakeAsync());
     }
 
+    /// <summary>A member that is never dealt a message while it is busy would get none beside a subscription that keeps its window full.</summary>
+    [Theory, MemberData(nameof(All))]
+    public async Task A_shared_message_stays_with_the_member_in_turn_if_all_are_busy(Broker broker)
+    {
+        using var first = await ConnectAsync(await PortAsync(broker), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var second = await ConnectAsync(await PortAsync(broker), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        using var publisher = await ConnectAsync(await PortAsync(broker));
+        await first.SubscribeAsync([($"{_topic}/long", 1), ($"$share/{_topic}/{_topic}/short", 1)]);
+        await second.SubscribeAsync([($"{_topic}/long", 1), ($"$share/{_topic}/{_topic}/short", 1)]);
+        await publisher.PublishAsync($"{_topic}/long", "long");
+        var (ofFirst, ofSecond) = (await first.ReceiveAsync(), await second.ReceiveAsync());
+        await publisher.PublishAsync($"{_topic}/short", "1");
+        await publisher.PublishAsync($"{_topic}/short", "2");
+        if (broker == Broker.Bayou)
+        {
+            // The deal follows the acknowledgement of the publish.
+            await Eventually.HoldsAsync(async () =>
+            {
+                var page = await (await bayou.GetAsync()).GetPageAsync($"/mqttz?acc=HOME&mqtt_client=$share/{_topic}/{_topic}/short");
+                return page.GetProperty("sessions")[0].GetProperty("unacknowledged").GetInt32() == 2;
+            });
+        }
+
+        await second.AckAsync(PubAck, ofSecond.Id);
+        Assert.Equal("2", await second.TakeAsync());
+        await first.AckAsync(PubAck, ofFirst.Id);
+        Assert.Equal("1", await first.TakeAsync());
+    }
+
     /// <summary>A worker asks a service before it acknowledges its job.</summary>
     [Theory, MemberData(nameof(All))]
     public async Task A_subscription_at_a_full_window_gets_messages_of_qos_0(Broker broker)

@@ -99,9 +99,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             {
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
-                entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
-                entry.PassedCount = former?.Floor == entry.Floor && former.Holder?.Id == entry.Holder?.Id ? former.PassedCount : 0;
-                entry.HandedOn = former?.Floor == entry.Floor ? former.HandedOn : null;
+                entry.Follow(former);
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -384,6 +382,23 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             return count <= max && (!isConnected || await LimitPassedAsync(entry, record, count));
         }
 
+        // One member that hangs holds the log for all, so another gets its messages before any are dropped.
+        if (entry.Holder is null || entry.HandedOn is not null)
+        {
+            await DropOldestAsync(entry, record, position, count, max);
+        }
+
+        if (entry.Holder is { } member)
+        {
+            CountDisconnect(record, max, Dismiss(entry, member, last: ulong.MaxValue));
+        }
+
+        return false;
+    }
+
+    /// <summary>Brings the number of messages that wait after a position below the limit, unless the session has changed.</summary>
+    private async Task DropOldestAsync(Entry entry, SessionRecord record, ulong position, long count, int max)
+    {
         // A tenth more, so that a session that stays away is not written at every sweep.
         var dropped = count - max + (max / 10);
         position = await SkipAsync(entry, position, dropped);
@@ -397,8 +412,6 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
             LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
         }
-
-        return false;
     }
 
     /// <summary>
@@ -417,29 +430,33 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
 
         var last = await SkipAsync(entry, from, passed - max);
-        int droppedCount;
+        var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
         if (entry.Holder is { } member)
         {
-            ulong[] dropped = [.. member.Taken.Intersect(entry.HandedOn ?? []).Where(sequence => sequence <= last)];
-            shares.Dismiss(record.ClientId, new Dismissal(member.Id, Stays: true) { Dropped = dropped });
-            (entry.PassedCount, entry.HandedOn, droppedCount) = (0, entry.HandedOn ?? member.Taken, dropped.Length);
+            CountDisconnect(record, max, Dismiss(entry, member, last));
         }
-        else
+        else if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
         {
-            var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
-            if (!await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
-            {
-                return false;
-            }
-
-            droppedCount = record.Sent.Count(one => !one.IsReleased && IsDropped(one));
-
-            bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
+            CountDisconnect(record, max, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
         }
 
+        return false;
+
+        bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
+    }
+
+    /// <summary>Disconnects a member. Drops its messages up to a sequence if an earlier member has left them open too, and returns their number.</summary>
+    private int Dismiss(Entry entry, MemberRecord member, ulong last)
+    {
+        ulong[] dropped = [.. member.Taken.Intersect(entry.HandedOn ?? []).Where(sequence => sequence <= last)];
+        shares.Dismiss(entry.Session.Record!.ClientId, new Dismissal(member.Id, Stays: true) { Dropped = dropped });
+        return dropped.Length;
+    }
+
+    private void CountDisconnect(SessionRecord record, int max, int droppedCount)
+    {
         stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
         LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, droppedCount);
-        return false;
     }
 
     /// <summary>The number of messages for a session after a sequence.</summary>
@@ -461,7 +478,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     }
 
     [LoggerMessage(3413, LogLevel.Warning,
-        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged that more than {Limit} have passed. "
+        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged, with more than {Limit} behind it. "
         + "Messages dropped: {Count}")]
     private static partial void LogPassed(ILogger logger, string client, string account, int limit, int count);
 
@@ -513,7 +530,25 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         /// <summary>Sweeps in a row in which too many messages had passed the oldest open one.</summary>
         public int PassedCount { get; set; }
 
-        /// <summary>The messages that a member had when this sweeper first took that one from it; null if it has not.</summary>
-        public ulong[]? HandedOn { get; set; }
+        /// <summary>The messages of the first member that has lost the oldest open one while too many were behind it; null if none has.</summary>
+        public ulong[]? HandedOn { get; private set; }
+
+        /// <summary>
+        /// Goes on counting if the oldest message is still the same. The second member to have it gets the full time, whether a sweeper has dismissed the
+        /// first or that has left. Later ones do not, or a message that ends each connection would hold the log for ever.
+        /// </summary>
+        public void Follow(Entry? former)
+        {
+            if (former?.Floor != Floor)
+            {
+                return;
+            }
+
+            (StuckCount, PassedCount, HandedOn) = (former.StuckCount, former.PassedCount, former.HandedOn);
+            if (HandedOn is null && StuckCount + PassedCount > 0 && former.Holder is { } first && first.Id != Holder?.Id)
+            {
+                (StuckCount, PassedCount, HandedOn) = (0, 0, first.Taken);
+            }
+        }
     }
 }
