@@ -36,13 +36,18 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     public Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
     {
         var account = publisher.Account;
-        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !accounts.MayHaveStreams(account)
-            || accounts.FindQuickly(account) is not null || (_tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause))
+        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !accounts.MayHaveStreams(account))
         {
             return null;
         }
 
-        return publisher.Permissions?.AllowPublish(subject) == false ? null : CreateStreamsAsync(account);
+        if (accounts.FindQuickly(account) is { } found)
+        {
+            return found.Stores.Unstored.AnnounceAsync() is { IsCompleted: false } announcing ? announcing : null;
+        }
+
+        var hasJustTried = _tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause;
+        return hasJustTried || publisher.Permissions?.AllowPublish(subject) == false ? null : CreateStreamsAsync(account);
     }
 
     public PublishOutcome? TryDispatch(ClientConnection publisher, in PublishedMessage message)

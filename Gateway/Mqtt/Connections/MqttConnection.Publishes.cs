@@ -142,7 +142,8 @@ internal sealed partial class MqttConnection
             Payload = packet.Payload,
         };
         var retainsFirst = packet.IsRetained && !isMapped;
-        if (retainsFirst || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && isBirth))
+        var mustAnnounce = packet.IsRetained && isMapped && !_account!.Stores.Unstored.AnnounceAsync().IsCompleted;
+        if (retainsFirst || mustAnnounce || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && isBirth))
         {
             Hold(message, packet, place, _session!.IsPersistent ? id : null, retainsFirst, isMapped);
             return ProtocolError.None;
@@ -338,6 +339,11 @@ internal sealed partial class MqttConnection
                 await Task.WhenAll(WhenRetainedAsync(), WhenStoredAsync(), _needsSave ? _session!.SaveAsync() : Task.CompletedTask);
                 TakeRefusals(ref waiting);
                 since = await MarkRetainedAsync(waiting);
+                if (_held.Exists(static held => held.Retains))
+                {
+                    await _account!.Stores.Unstored.AnnounceAsync();
+                }
+
                 PublishHeld();
             }
 

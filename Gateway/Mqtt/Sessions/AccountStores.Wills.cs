@@ -35,6 +35,10 @@ internal sealed partial class AccountStores
             await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(CallTimes.Of(Time).StepTimeout / 2, Time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        else if (retains && will.Owed is null)
+        {
+            await Unstored.AnnounceAsync();
+        }
 
         Send(will, copies, retains && final is null, epoch);
         await copies.Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);

@@ -32,14 +32,15 @@ internal sealed partial class AccountStores : IInternalSubscriber
     private readonly StreamsAtHub? _hub;
     private readonly ILogger _logger;
 
-    public AccountStores(Account account, MqttStreams streams, StreamServices services, StreamsAtHub? hub)
+    public AccountStores(Account account, MqttStreams streams, StreamServices services, StreamsAtHub? hub, string server)
     {
         (Account, Streams, Time, _backlog, Publishers) = (account, streams, services.Time, services.Backlog, new InternalPublishers(account.Router));
         (_hub, _logger) = (hub, services.Logger);
         var (log, retained) = (Open(streams.Log), Open(streams.Retained));
         Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
         Log = new MessageLog(log);
-        Retained = new RetainedMessages(retained, Time);
+        Unstored = new UnstoredValues(this, server);
+        Retained = new RetainedMessages(retained, Time, Unstored.WhenStoredElsewhereAsync);
         LateValues = new LateValues(account.Router, Publishers);
         RollCall = hub is { IsOfCluster: true } ? new RollCall(retained) : null;
 
@@ -62,6 +63,8 @@ internal sealed partial class AccountStores : IInternalSubscriber
     public RetainedMessages Retained { get; }
 
     public LateValues LateValues { get; }
+
+    public UnstoredValues Unstored { get; }
 
     /// <summary>Null unless the servers of a cluster keep these stores at a hub.</summary>
     public RollCall? RollCall { get; }
@@ -87,7 +90,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
     /// <summary>Dispatches a message, and stores it under the subject that the account's mappings give it. On the read loop of its publisher, if any.</summary>
     /// <param name="dispatcher">The publisher's dispatcher.</param>
     /// <param name="message">The message.</param>
-    /// <param name="retains">Whether it is to be retained.</param>
+    /// <param name="retains">Whether it is to be retained. <see cref="UnstoredValues.AnnounceAsync"/> comes first then.</param>
     /// <param name="id">The id by which the log recognises a repetition; empty for none.</param>
     /// <param name="fence">The <see cref="RetainedMessages.FenceOf"/> of a device's connection; empty for none.</param>
     /// <param name="will">Follows the copies of a will; null for any other message.</param>
@@ -95,48 +98,15 @@ internal sealed partial class AccountStores : IInternalSubscriber
         MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default, string fence = "",
         WillCopies? will = null)
     {
-        var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
-        dispatcher.MappedTo = mapped;
-        var isLogged = MqttHeaders.ReadQos(message.Headers) > 0;
-        if (isLogged)
+        if (!retains)
         {
-            dispatcher.BeginNotingGroups();
+            return DispatchAndStore(dispatcher, message, retains, id, fence, will);
         }
 
-        var outcome = Dispatch(dispatcher, message);
-        var served = dispatcher.EndNotingGroups();
-        dispatcher.MappedTo = null;
-        var subject = mapped is null ? message.Subject : mapped.WrittenSpan;
-        if (!(isLogged || retains) || !MayStore(subject))
+        lock (Retained.DispatchGate)
         {
-            return outcome;
+            return DispatchAndStore(dispatcher, message, retains, id, fence, will);
         }
-
-        var sender = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : will?.Sender;
-        will?.Subject = Encoding.UTF8.GetString(subject);
-        dispatcher.RememberTouched(this);
-        if (retains)
-        {
-            Retained.AddDispatched(sender, subject, message, fence);
-        }
-
-        if (isLogged && !served.IsEmpty)
-        {
-            // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
-            var buffer = ArrayPool<byte>.Shared.Rent(ServedGroups.RoomFor(message.Headers));
-            var logged = ServedGroups.Add(message.Headers, served, withShares: false, buffer);
-            will?.Headers = logged.ToArray();
-            AddToLog(sender, subject, message with { Headers = logged }, id);
-            Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: true, buffer) });
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-        else if (isLogged)
-        {
-            AddToLog(sender, subject, message, id);
-            Relay(dispatcher, subject, message);
-        }
-
-        return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
     }
 
     /// <summary>
@@ -204,6 +174,53 @@ internal sealed partial class AccountStores : IInternalSubscriber
     /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match.</summary>
     private static bool MayStore(ReadOnlySpan<byte> subject) =>
         subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject) && !subject.StartsWith(TopicNames.OwnPrefix);
+
+    private PublishOutcome DispatchAndStore(
+        MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id, string fence, WillCopies? will)
+    {
+        var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
+        dispatcher.MappedTo = mapped;
+        var isLogged = MqttHeaders.ReadQos(message.Headers) > 0;
+        if (isLogged)
+        {
+            dispatcher.BeginNotingGroups();
+        }
+
+        var outcome = Dispatch(dispatcher, message);
+        var served = dispatcher.EndNotingGroups();
+        dispatcher.MappedTo = null;
+        var subject = mapped is null ? message.Subject : mapped.WrittenSpan;
+        if (!(isLogged || retains) || !MayStore(subject))
+        {
+            return outcome;
+        }
+
+        var sender = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : will?.Sender;
+        will?.Subject = Encoding.UTF8.GetString(subject);
+        dispatcher.RememberTouched(this);
+        if (retains)
+        {
+            Retained.AddDispatched(sender, subject, message, fence);
+        }
+
+        if (isLogged && !served.IsEmpty)
+        {
+            // The shared subscriptions of this cluster have yet to deal the message. Those of the same name elsewhere must not.
+            var buffer = ArrayPool<byte>.Shared.Rent(ServedGroups.RoomFor(message.Headers));
+            var logged = ServedGroups.Add(message.Headers, served, withShares: false, buffer);
+            will?.Headers = logged.ToArray();
+            AddToLog(sender, subject, message with { Headers = logged }, id);
+            Relay(dispatcher, subject, message with { Headers = ServedGroups.Add(message.Headers, served, withShares: true, buffer) });
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+        else if (isLogged)
+        {
+            AddToLog(sender, subject, message, id);
+            Relay(dispatcher, subject, message);
+        }
+
+        return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
+    }
 
     /// <summary>The subject that a mapping gives the copy of a leaf, as it gives one to the message itself; empty if it drops the copy.</summary>
     private byte[] DrawDestination(ReadOnlySpan<byte> subject)

@@ -41,6 +41,7 @@ internal sealed partial class MqttAccount : IDisposable
             .. Owners.Subjects.Select(subject => account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), Owners, scope: InterestScope.Cluster)),
             account.Router.Subscribe(Encoding.UTF8.GetBytes(Shares.Subject), Shares, scope: InterestScope.Cluster),
             account.Router.Subscribe(Encoding.UTF8.GetBytes(LateValues.Subject), Stores.LateValues, scope: InterestScope.Cluster),
+            account.Router.Subscribe(Encoding.UTF8.GetBytes(Stores.Unstored.Subject), Stores.Unstored, scope: InterestScope.Cluster),
         ];
         _ = Task.Run(() => SweepAsync(_stopping.Token));
     }
@@ -67,6 +68,7 @@ internal sealed partial class MqttAccount : IDisposable
     {
         Stop();
         Array.ForEach(_subscriptions, Stores.Account.Router.Unsubscribe);
+        Stores.Unstored.Dispose();
         Array.ForEach(Owners.All, static owner => _ = owner.EndAsync(ReasonCode.AdministrativeAction));
     }
 

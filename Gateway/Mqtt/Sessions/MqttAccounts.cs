@@ -43,7 +43,8 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
             }
 
             return streams is null ? null
-                : _open[account] = new MqttAccount(new AccountStores(account, streams, services, hub) { Formats = formats }, api, services, settings, server);
+                : _open[account] = new MqttAccount(
+                    new AccountStores(account, streams, services, hub, server) { Formats = formats }, api, services, settings, server);
         }
     }
 

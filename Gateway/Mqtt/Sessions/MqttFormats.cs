@@ -28,6 +28,10 @@ internal sealed class MqttFormats(JetStreamGateway? jetStream, RouteMesh? routes
     public async Task<bool> TryRaiseLevelAsync(string account) => jetStream is null
         || (!HasOlderPeer && await jetStream.Find(account).Streams.Account.RequireLevelAsync(FormatLevels.SharedSubscriptions) is null);
 
+    /// <summary>The ids of the servers and gateways to which this one has a route.</summary>
+    public List<string> ListOtherServers() =>
+        [.. (routes?.Routes ?? []).Select(static route => route.Remote?.ServerId).OfType<string>().Distinct(StringComparer.Ordinal)];
+
     private static bool IsOlder(JsonElement? description) =>
         description is { ValueKind: JsonValueKind.Object } bayou && bayou.TryGetProperty("version", out var text) && text.ValueKind == JsonValueKind.String
         && Version.TryParse(text.GetString()!.Split('-')[0], out var version) && version < FirstRelease;

@@ -40,15 +40,27 @@ internal sealed partial class RetainedMessages
 
     private readonly MqttStream _stream;
     private readonly TimeProvider _time;
+    private readonly Func<Task>? _storedElsewhere;
     private readonly SharedCall<ulong> _end;
+    private readonly SharedCall<bool> _settle;
 
-    /// <summary>The senders of <see cref="AddDispatched"/> since the end was last read. Weak, since it may never be read again.</summary>
+    /// <summary>The senders of <see cref="AddDispatched"/> since they were last waited for. Weak, since that may never happen again.</summary>
     private readonly ConditionalWeakTable<StreamingConnection, RetainedMessages> _dispatching = [];
 
-    public RetainedMessages(MqttStream stream, TimeProvider time) => (_stream, _time, _end) = (stream, time, new(ReadSettledEndAsync));
+    /// <param name="stream">The stream.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="storedElsewhere">Waits for <see cref="WhenDispatchedAreStoredAsync"/> at the other servers.</param>
+    public RetainedMessages(MqttStream stream, TimeProvider time, Func<Task>? storedElsewhere = null) =>
+        (_stream, _time, _storedElsewhere, _end, _settle) = (stream, time, storedElsewhere, new(ReadSettledEndAsync), new(SettleAsync));
 
-    /// <summary>The last sequence, which includes all that was acknowledged before the call, or dispatched at this server.</summary>
+    /// <summary>Held from the dispatch of a message to its <see cref="AddDispatched"/>, or a subscription that begins in between would miss both.</summary>
+    public Lock DispatchGate { get; } = new();
+
+    /// <summary>The last sequence, which includes all that was acknowledged before the call, or dispatched in this cluster.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
+
+    /// <summary>Completes when the stream has answered all messages that this server has dispatched, or the time is up.</summary>
+    public Task WhenDispatchedAreStoredAsync() => _settle.CallAsync();
 
     /// <summary>Whether fences can be set. They must expire, which a stream of nats-server may not allow.</summary>
     public bool HasFences => _stream.Settings.AllowsTtl;
@@ -139,6 +151,8 @@ internal sealed partial class RetainedMessages
     /// <summary>As <see cref="Add"/>, for a message that subscribers have got already. A new subscription can only get it from the stream.</summary>
     public void AddDispatched(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message, string fence)
     {
+        // A sender only counts its answers, so those of other streams could pass for this one's. A device must hear of a refusal, and sends in rounds.
+        sender = sender is { Refusals: null } ? sender.Captured : sender;
         Add(sender, subject, message, fence);
         _dispatching.AddOrUpdate(sender ?? _stream.Server, this);
     }
@@ -192,12 +206,22 @@ internal sealed partial class RetainedMessages
 
     private async Task<ulong> ReadSettledEndAsync()
     {
-        var storing = _dispatching.Select(static entry => entry.Key).ToList().FindAll(_dispatching.Remove)
-            .ConvertAll(static sender => sender.WhenPublishesCompletedAsync());
+        await Task.WhenAll(WhenDispatchedAreStoredAsync(), _storedElsewhere?.Invoke() ?? Task.CompletedTask);
+        return (await _stream.InspectAsync(new StreamQuestion())).LastSequence;
+    }
+
+    private async Task<bool> SettleAsync()
+    {
+        List<StreamingConnection> senders;
+        lock (DispatchGate)
+        {
+            senders = _dispatching.Select(static entry => entry.Key).ToList().FindAll(_dispatching.Remove);
+        }
 
         // A sender may also wait for another stream, which must not hold up subscriptions for long.
-        await Task.WhenAll(storing).WaitAsync(CallTimes.Of(_time).StepTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return (await _stream.InspectAsync(new StreamQuestion())).LastSequence;
+        await Task.WhenAll(senders.ConvertAll(static sender => sender.WhenPublishesCompletedAsync())).WaitAsync(CallTimes.Of(_time).StepTimeout, _time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return true;
     }
 
     private sealed record JsonMessage(byte[]? Msg, int Flags);

@@ -24,7 +24,7 @@ public sealed class SessionSaveTests
         var settings = new StreamSettings { Name = "S", Subjects = [], Created = 0 };
         var channels = ChannelPublisherTests.ClientOf(new InProcessGateway.SlowChannel(), client.Time);
         var services = new StreamServices(Grains: null!, channels, Backlog: null!, RecordEncryption.None, client.Time, NullLogger.Instance);
-        var stores = new AccountStores(client.Connection.Account, new(settings, settings, settings), services, hub: null) { Formats = new(null, null) };
+        var stores = new AccountStores(client.Connection.Account, new(settings, settings, settings), services, hub: null, "S") { Formats = new(null, null) };
         var stream = new AnsweringStream(settings, new(answers.Split(' ')));
         var writer = new SessionWriter(new(stream, stream, stream, client.Time, NullLogger.Instance), "key", static () => Task.FromResult(false));
         var output = new ClientOutput(client.Connection, new ConnectPacket { ClientId = "a" }, isVersion5: true, maxPendingBytes: 1 << 20);
