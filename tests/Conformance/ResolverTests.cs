@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -44,6 +45,50 @@ public sealed class ResolverTests : IDisposable
         accounts[_operator.Account.Public] = _operator.SignAccount();
         using var third = await LogInAsync(server, _operator.SignUser(_user));
         Assert.Equal(2, asked.Count(one => one == _operator.Account.Public));
+    }
+
+    [Fact]
+    public async Task PushedAccount_GetsItsNewImport_AndKeepsTheOpenRequestsOfItsUsers()
+    {
+        using var exporter = new TestUserKey(PrefixByte.Account);
+        var accounts = new ConcurrentDictionary<string, string>
+        {
+            [_system.Public] = _operator.SignAccount(account: _system),
+            [_operator.Account.Public] = _operator.SignAccount(),
+            [exporter.Public] = _operator.SignAccount(new { exports = new[] { new { subject = "news", type = "stream" } } }, exporter),
+        };
+        await using var http = await ServeAsync(accounts, []);
+        await using var server = await ReloadingServer.StartAsync(
+            ServerKind.Gateway, $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: URL({http.Urls.First()}/jwt/v1/accounts/)\n");
+        using var admin = await LogInAsync(server, _operator.SignUser(_user, signer: _system));
+        using var service = await LogInAsync(server, _operator.SignUser(_user, new { resp = new { max = 1 } }));
+        using var client = await LogInAsync(server, _operator.SignUser(_user));
+        await service.RoundTripAsync("SUB price 1\r\n");
+        await client.SendAsync("SUB inbox 1\r\nPUB price inbox 0\r\n\r\n");
+        await service.ReadUntilAsync("MSG price 1 inbox 0\r\n\r\n");
+
+        var pushed = _operator.SignAccount(new { imports = new[] { new { subject = "news", account = exporter.Public, type = "stream" } } });
+        await admin.SendAsync($"SUB answer 1\r\nPUB $SYS.REQ.ACCOUNT.{_operator.Account.Public}.CLAIMS.UPDATE answer {pushed.Length}\r\n{pushed}\r\n");
+        await admin.ReadUntilAsync("jwt updated");
+
+        // The exporter has no client on this server, as when its clients are at another one.
+        var hasImport = await HasImportAsync();
+        var refusal = ReloadingServer.Heard(await service.RoundTripAsync("PUB inbox 0\r\n\r\n"));
+        Assert.Equal((true, ""), (hasImport, refusal));
+        Assert.Contains("Permissions Violation", await service.RoundTripAsync("PUB inbox 0\r\n\r\n"), StringComparison.Ordinal);
+
+        async Task<bool> HasImportAsync()
+        {
+            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun) < Timeouts.Long; await Task.Delay(50))
+            {
+                if ((await server.PageAsync($"accountz?acc={_operator.Account.Public}")).GetProperty("account_detail").TryGetProperty("imports", out _))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
     }
 
     [Fact]

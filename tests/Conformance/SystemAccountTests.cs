@@ -62,6 +62,26 @@ public sealed class SystemAccountTests
     }
 
     [Fact]
+    public async Task RefusedLoginOfATenant_IsNotShownInTheGlobalAccount()
+    {
+        var options = Options with { Users = [.. Options.Users, new GatewayUser { Name = "bob", Password = "p" }] };
+        await using var gateway = await TestServer.StartAsync(ServerKind.Gateway, options);
+        using var admin = await LogInAsync(gateway, "admin");
+        using var bob = await LogInAsync(gateway, "bob");
+        await admin.RoundTripAsync("SUB $SYS.SERVER.*.CLIENT.AUTH.ERR 2\r\n");
+        using (var ann = await gateway.ConnectAsync())
+        {
+            await ann.SendAsync("CONNECT {\"user\":\"ann\",\"pass\":\"wrong\"}\r\n");
+            await ann.ReadToEndAsync();
+        }
+
+        await ReadAsync(admin);
+        const string Closed = "$SYS.REQ.SERVER.PING.CONNZ {\"state\":1,\"auth\":true}";
+        Assert.Contains("\"ann\"", (await AskAsync(admin, Closed)).GetRawText(), StringComparison.Ordinal);
+        Assert.DoesNotContain("\"ann\"", (await AskAsync(bob, Closed)).GetRawText(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Client_LearnsWhoItIs()
     {
         await using var gateway = await TestServer.StartAsync(ServerKind.Gateway, Options);

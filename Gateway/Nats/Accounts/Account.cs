@@ -91,6 +91,20 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider time
         return false;
     }
 
+    /// <summary>Whether an imported service lets this account publish to a subject of another one.</summary>
+    internal bool SendsTo(Account exporter, ReadOnlySpan<byte> subject)
+    {
+        foreach (var import in _serviceImports)
+        {
+            if (import.LeadsTo(exporter, subject))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Whether this account imports from any of the given accounts.</summary>
     public bool IsConcernedBy(HashSet<string> accounts) =>
         _options is { Imports: { Count: > 0 } imports } && imports.Any(import => accounts.Contains(import.Account));

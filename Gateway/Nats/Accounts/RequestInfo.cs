@@ -11,7 +11,11 @@ namespace Bayou.Gateway.Accounts;
 /// </summary>
 public sealed record RequestInfo
 {
-    private const string Header = "Nats-Request-Info: ";
+    private const string Header = "Nats-Request-Info";
+    private const string Version = "NATS/1.0";
+
+    /// <summary>Characters after which some client libraries begin a new line.</summary>
+    private static readonly char[] LineBreaks = [.. Enumerable.Range('\n', ' ' - '\n').Select(static code => (char)code)];
 
     public string? Start { get; init; }
     public string? Host { get; init; }
@@ -60,24 +64,34 @@ public sealed record RequestInfo
     /// <param name="message">The request.</param>
     /// <param name="importer">The account whose import the request passes through.</param>
     /// <param name="accounts">Supplies the server's and the cluster's name.</param>
-    /// <param name="isShared">Whether the service is told the client's details.</param>
+    /// <param name="isShared">Whether this import shares the client's details. They stay hidden if an import before it has not shared them.</param>
     public static ReadOnlySpan<byte> Add(in PublishedMessage message, Account importer, AccountTable accounts, bool isShared)
     {
         // What a consumer, a republish or a will sends has no client, and must not pass for a request of the exporter's own account.
         var info = message.Publisher?.Details is { } client
-            ? Of(client, accounts, isShared) with { Svc = importer.Name == client.Account ? null : importer.Name }
+            ? Of(client, accounts, isShared && !message.IsAnonymous) with
+            {
+                Svc = importer.Name == client.Account ? null : importer.Name,
+                Server = isShared ? accounts.ServerName : null,
+                Cluster = isShared ? accounts.ClusterName : null,
+            }
             : new RequestInfo { Acc = importer.Name };
-        var text = new StringBuilder("NATS/1.0\r\n");
+        var text = new StringBuilder(Version + "\r\n");
         if (!message.Headers.IsEmpty)
         {
             // Latin-1 keeps every byte.
             var lines = Encoding.Latin1.GetString(message.Headers).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
-            text.Clear().AppendJoin("\r\n", lines.Where(static line => !line.StartsWith(Header.TrimEnd(), StringComparison.Ordinal))).Append("\r\n");
+            var kept = lines.Select(static (line, index) => !MayBeHeader(line) ? line : index == 0 ? Version : null).OfType<string>();
+            text.Clear().AppendJoin("\r\n", kept).Append("\r\n");
         }
 
-        text.Append(Header).Append(Encoding.Latin1.GetString(JsonSerializer.SerializeToUtf8Bytes(info, RequestInfoJson.Default.RequestInfo)));
+        text.Append(Header + ": ").Append(Encoding.Latin1.GetString(JsonSerializer.SerializeToUtf8Bytes(info, RequestInfoJson.Default.RequestInfo)));
         return Encoding.Latin1.GetBytes(text.Append("\r\n\r\n").ToString());
     }
+
+    /// <summary>Whether any client library might see this header in a line. Some ignore the case of names, and some trim them.</summary>
+    private static bool MayBeHeader(string line) => line.Contains(Header, StringComparison.OrdinalIgnoreCase)
+        && Array.Exists(line.Split(LineBreaks), static part => part.Split(':', 2)[0].Trim().Equals(Header, StringComparison.OrdinalIgnoreCase));
 
     private static long? RoundTripOf(ClientDetails client) =>
         client.RoundTripTime > TimeSpan.Zero ? GoFormat.Nanoseconds(client.RoundTripTime) : null;

@@ -47,6 +47,9 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     /// <summary>Whether this import, as it is written, covers a subject in the importer's account.</summary>
     public bool Takes(ReadOnlySpan<byte> subject) => Wildcards.Matches(_renaming.Here, subject);
 
+    /// <summary>Whether this import leads to a subject of an account.</summary>
+    public bool LeadsTo(Account account, ReadOnlySpan<byte> subject) => account == exporter && Wildcards.Matches(_renaming.There, subject);
+
     /// <summary>Whether a subject is the long form of an ack that this import covers.</summary>
     public bool TakesLongAck(ReadOnlySpan<byte> subject)
     {
@@ -74,6 +77,28 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         ? Array.ConvertAll(LongAckSubjects.TranslatePattern(Encoding.UTF8.GetString(renaming.Here)), Encoding.UTF8.GetBytes)
         : [];
 
+    /// <summary>Whether one stream captures both subjects. The second is matched only if a stream captures the first, to spare mirrors the cost.</summary>
+    private static bool ShareStream(SubjectTree tree, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> other)
+    {
+        foreach (var taker in tree.Match(subject).Internals)
+        {
+            if (!taker.TakesImports)
+            {
+                continue;
+            }
+
+            foreach (var owner in tree.Match(other).Internals)
+            {
+                if (owner.Subscriber == taker.Subscriber)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
     private PublishOutcome Forward(in PublishedMessage message, ReadOnlySpan<byte> subject, MessageDispatcher dispatcher)
     {
         if (Export.AllowsTrace)
@@ -88,10 +113,13 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
         var isRenamed = !KeepsReply(message.ReplyTo);
         var isBatch = ServiceReplies.LengthOfShared(message.ReplyTo) < message.ReplyTo.Length;
-        var measurement = isBatch ? null : ServiceMeasurement.Begin(message, Export, exporter, Options.IsShared, accounts, dispatcher);
+        var isShared = Options.IsShared && !message.IsAnonymous;
+        var measurement = isBatch ? null : ServiceMeasurement.Begin(message, Export, exporter, isShared, accounts, dispatcher);
         var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, measurement) : message.ReplyTo;
-        var headers = RequestInfo.Add(message, importer, accounts, Options.IsShared);
-        var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers, Export.AllowsTrace, Options.IsShared);
+        var isDenied = !message.StoredSubject.IsEmpty && ReachesOwner(subject, message.StoredSubject) && !importer.SendsTo(exporter, message.StoredSubject);
+        var request = isDenied ? DeniedSubjects.Mark(message) : message;
+        var headers = RequestInfo.Add(request, importer, accounts, Options.IsShared);
+        var outcome = dispatcher.Forward(exporter.Router, request, subject, replyTo, headers, Export.AllowsTrace, Options.IsShared);
         if (message.ReplyTo.IsEmpty)
         {
             measurement?.Fail(StatusCodes.Status400BadRequest, "Bad Request");
@@ -103,6 +131,29 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         }
 
         return outcome;
+    }
+
+    /// <summary>
+    /// Whether a stream that takes a consumer's delivery also captures its stored subject. The importer chooses that subject, and could replace the messages
+    /// of others with it.
+    /// </summary>
+    private bool ReachesOwner(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> stored)
+    {
+        var tree = exporter.Router.Tree;
+        if (!tree.IsMapped(subject))
+        {
+            return ShareStream(tree, subject, stored);
+        }
+
+        foreach (var (mapped, _) in tree.FindDestinations(subject))
+        {
+            if (ShareStream(tree, mapped, stored))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Forwards the long form of an ack, unless the account imports that form too.</summary>

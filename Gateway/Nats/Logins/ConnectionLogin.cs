@@ -20,6 +20,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     private bool _verdict;
     private LoginTimer? _timer;
     private UserSeat? _seat;
+    private ConnectionPermissions? _permissions;
     private bool _hasLeft;
 
     /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
@@ -195,6 +196,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         }
 
         services.Accounts.Arrivals.Note(account);
+
+        // A new login may not answer the requests that the one before has received.
+        _permissions = null;
         Become(attempt, authenticator);
         return new(ProtocolError.None);
     }
@@ -344,7 +348,8 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         _authenticator = authenticator;
         TrySit(attempt, isAdmitted: true);
         connection.Limit(attempt.Limits, _seat);
-        connection.Restrict(attempt.Rules is { } rules ? new ConnectionPermissions(rules, services.Time) : null);
+        _permissions = attempt.Rules is { } rules ? new ConnectionPermissions(rules, services.Time, _permissions) : null;
+        connection.Restrict(_permissions);
     }
 
     /// <summary>Counts the connection among those of its user, if they share limits. False if there are too many, unless it is admitted already.</summary>

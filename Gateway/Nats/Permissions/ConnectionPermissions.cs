@@ -16,11 +16,16 @@ public sealed class ConnectionPermissions : IPublishRights
     private readonly ExpectedReplies? _replies;
     private volatile SubjectPatterns? _hidden;
 
-    internal ConnectionPermissions(UserRules rules, TimeProvider time)
+    /// <param name="rules">The user's rules.</param>
+    /// <param name="time">Times the replies.</param>
+    /// <param name="before">The permissions that the same login had so far. Its open requests stay, unless the right to reply has changed.</param>
+    internal ConnectionPermissions(UserRules rules, TimeProvider time, ConnectionPermissions? before = null)
     {
         _rules = rules;
         _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish);
-        _replies = rules.Responses is { } responses ? new ExpectedReplies(responses, time) : null;
+        _replies = rules.Responses is not { } responses ? null
+            : responses == before?._rules.Responses ? before._replies
+            : new ExpectedReplies(responses, time);
     }
 
     /// <summary>The permissions as they were given.</summary>

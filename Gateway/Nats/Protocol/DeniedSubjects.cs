@@ -7,6 +7,7 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>
 /// Handles a consumer's delivery from a leaf that may not publish to its <see cref="PublishedMessage.StoredSubject"/>. Subscribers and mirrors need that
 /// subject, but no stream that captures the delivery may store it. A header tells that to the servers further on, which do not know the leaf's permissions.
+/// A service import marks the deliveries of another account in the same way.
 /// </summary>
 public static class DeniedSubjects
 {

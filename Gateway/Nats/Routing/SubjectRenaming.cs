@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Bayou.Gateway.Protocol;
@@ -12,12 +13,16 @@ namespace Bayou.Gateway.Routing;
 /// </summary>
 internal sealed partial class SubjectRenaming
 {
+    /// <summary>No subject has this character. Before a token, it keeps a transform from reading that token as a function.</summary>
+    private const char Escape = ' ';
+
     private readonly SubjectTransform? _toHere;
     private readonly SubjectTransform? _toThere;
     private readonly bool _isLiteralThere;
+    private readonly bool _hasEscapes;
 
-    private SubjectRenaming(byte[] there, byte[] here, SubjectTransform? toHere, SubjectTransform? toThere) =>
-        (There, Here, _toHere, _toThere, _isLiteralThere) = (there, here, toHere, toThere, SubjectRules.IsLiteral(there));
+    private SubjectRenaming(byte[] there, byte[] here, SubjectTransform? toHere, SubjectTransform? toThere, bool hasEscapes = false) =>
+        (There, Here, _toHere, _toThere, _isLiteralThere, _hasEscapes) = (there, here, toHere, toThere, SubjectRules.IsLiteral(there), hasEscapes);
 
     /// <summary>The pattern in the exporting account.</summary>
     public byte[] There { get; }
@@ -54,11 +59,13 @@ internal sealed partial class SubjectRenaming
 
         var positions = places.Index().DistinctBy(static place => place.Item, StringComparer.Ordinal)
             .ToDictionary(static place => place.Item, static place => place.Index + 1, StringComparer.Ordinal);
-        var back = numbered.Select(token => IsPlace(token) ? $"${positions[token]}" : token);
+
+        // Exports are matched against the subject as it is written, so a function in it is mere text. It would otherwise reach beyond the export.
+        string[] back = [.. numbered.Select(token => IsPlace(token) ? $"${positions[token]}" : MayBeFunction(token) ? Escape + token : token)];
         SubjectTransform? toThere = null;
         var problem = SubjectTransform.Parse(there, string.Join('.', tokens), out var toHere)
             ?? SubjectTransform.Parse(string.Join('.', pattern), string.Join('.', back), out toThere);
-        renaming = problem is null ? new SubjectRenaming(source, local, toHere, toThere) : null;
+        renaming = problem is null ? new SubjectRenaming(source, local, toHere, toThere, Array.Exists(back, static token => token[0] == Escape)) : null;
         return problem;
     }
 
@@ -76,7 +83,19 @@ internal sealed partial class SubjectRenaming
     public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => TryRename(_toHere, _isLiteralThere ? Here : there, out here);
 
     /// <summary>Translates a local subject, or a pattern no wider than the local pattern, into the exporter's.</summary>
-    public bool TrySend(ReadOnlySpan<byte> here, out ReadOnlySpan<byte> there) => TryRename(_toThere, _isLiteralThere ? There : here, out there);
+    public bool TrySend(ReadOnlySpan<byte> here, out ReadOnlySpan<byte> there)
+    {
+        var isSent = TryRename(_toThere, _isLiteralThere ? There : here, out there);
+        if (_hasEscapes)
+        {
+            there = Array.FindAll(there.ToArray(), static one => one != Escape);
+        }
+
+        return isSent;
+    }
+
+    private static bool MayBeFunction(string token) =>
+        token is ['{', '{', ..] || (token is ['$', ..] && int.TryParse(token.AsSpan(1), CultureInfo.InvariantCulture, out _));
 
     private static bool TryRename(SubjectTransform? transform, ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> renamed)
     {

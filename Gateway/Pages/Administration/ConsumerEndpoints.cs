@@ -29,7 +29,7 @@ internal sealed class ConsumerEndpoints(
             State = position is null ? null : ConsumerOverview.Of(channel!, position).State,
             Findings = [.. ConsumerFindings.Of(info, readers, position?.Idle ?? default)],
             Oldest = oldest is null ? null : MessageReport.Of(oldest),
-            Readers = [.. readers.Connections.OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],
+            Readers = [.. readers.Connections.Where(reader => query.Shows(reader.Account)).OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],
             Info = info,
         };
     }
@@ -108,14 +108,17 @@ internal sealed class ConsumerEndpoints(
     }
 }
 
-public sealed record ConsumerQuery : IAccountRequest
+public sealed record ConsumerQuery : IAccountQuery, IAccountRequest
 {
     /// <inheritdoc cref="StreamQuery.Stream"/>
     public required string Stream { get; init; }
 
     public required string Consumer { get; init; }
 
-    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
+    /// <summary>Of its readers, only the clients of this account.</summary>
+    public string? Account { get; init; }
+
+    IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream), Account = account.Name };
 }
 
 /// <summary>The content of <c>/bayou/consumer</c>.</summary>

@@ -259,6 +259,13 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         else
         {
             problem ??= _store.Add([account!]);
+
+            // An exporter whose clients are at other servers would never be fetched here. A full resolver is sent all accounts anyway.
+            var isOnDemand = Options.IsCache || Options.Directory is null;
+            foreach (var import in problem is null && isOnDemand ? account!.Claims.Imports.Where(import => Accounts.Find(import.Account) is null) : [])
+            {
+                _fetcher?.TryFetch(import.Account, out _);
+            }
         }
 
         Answer(request, name ?? account?.Name ?? "n/a", message, problem is null ? null : $"jwt update resulted in error - {problem}");

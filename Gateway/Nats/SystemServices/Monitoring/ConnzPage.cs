@@ -53,7 +53,8 @@ internal sealed class ConnzPage(ConnectionRegistry registry, ServerIdentity iden
             all = registry.Open.Select(static connection => ConnectionView.Of(connection));
         }
 
-        if (query.WithClosed)
+        // As in nats-server, the global account has no closed connections. The refused logins of all other accounts would be among them.
+        if (query.WithClosed && query.Account != AccountNames.Global)
         {
             all = all.Concat(registry.SnapshotClosed().Select(static closed => ConnectionView.Of(closed)));
         }

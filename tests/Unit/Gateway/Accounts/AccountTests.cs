@@ -162,6 +162,9 @@ public sealed class AccountTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData("NATS/1.0\r\nNats-Request-Info: {\"acc\":\"EAST\"}\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nnats-request-info : {\"acc\":\"EAST\"}\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nA: b\nNats-Request-Info: {\"acc\":\"EAST\"}\r\n\r\n")]
+    [InlineData("NATS/1.0\nNats-Request-Info: {\"acc\":\"EAST\"}\r\n\r\n")]
     public void RequestThatTheServerSendsThroughAnImport_NamesTheImporter(string headers)
     {
         _accounts.Apply(Sharing(new() { Account = "EAST", Subject = "price", IsService = true }, new ExportOptions { Subject = "price", IsService = true }));
@@ -171,6 +174,61 @@ public sealed class AccountTests : IDisposable
         publisher.Publish(new PublishedMessage { Subject = "price"u8, Headers = Encoding.ASCII.GetBytes(headers) });
         publisher.Flush();
         Assert.EndsWith("NATS/1.0\r\nNats-Request-Info: {\"acc\":\"WEST\"}\r\n\r\n\r\n", _east.Transport.Written, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void UserOfARequest_ReachesAThirdAccount_OnlyIfItsOwnAccountSharesIt(bool isShared)
+    {
+        ExportOptions[] exports = [new() { Subject = "price", IsService = true, Latency = new("times") }];
+        var import = new ImportOptions { Account = "NORTH", Subject = "price", IsService = true, IsShared = isShared };
+        _accounts.Apply(new GatewayOptions
+        {
+            Accounts =
+            [
+                new AccountOptions { Name = "WEST", Imports = [import] },
+                new AccountOptions { Name = "NORTH", Exports = exports, Imports = [import with { Account = "EAST", IsShared = true }] },
+                new AccountOptions { Name = "EAST", Exports = exports },
+            ],
+        });
+        (_west.Connection.Options, _east.Connection.Options) = (new() { User = "ann" }, new() { Headers = true });
+        _east.Subscribe(">");
+        _west.Connection.Dispatcher.Dispatch(Message("price") with { Publisher = _west.Connection });
+        _west.Connection.Dispatcher.Flush();
+
+        // Once in the header of the request, and once in the report of its latency.
+        Assert.Equal(2, _east.Transport.Written.AsSpan().Count("\"WEST\""));
+        Assert.Equal(isShared ? 2 : 0, _east.Transport.Written.AsSpan().Count("\"ann\""));
+    }
+
+    [Theory]
+    [InlineData("box.NORTH.key")]
+    [InlineData("box.WEST.key")]
+    [InlineData("orders.new")]
+    public void DeliveryThroughAServiceImport_KeepsItsSubjectForSubscribers(string stored)
+    {
+        _accounts.Apply(Sharing(
+            new() { Account = "EAST", Subject = "box.WEST.in", IsService = true },
+            new ExportOptions { Subject = "box.*.>", IsService = true, AccountTokenPosition = 2 }));
+        _east.Subscribe("box.>");
+        _east.Connection.Account.Router.Replace([], [new Store().Capture("box.>")]);
+        Deliver("box.WEST.in", stored);
+        Assert.StartsWith($"MSG {stored} ", _east.Transport.Written, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("box.other.key", "box.own.in")]
+    [InlineData("box.own.key", "box.own.key")]
+    [InlineData("orders.new", "orders.new")]
+    public void DeliveryThroughAServiceImport_IsStoredUnderNoSubjectOfTheStreamThatIsNotImported(string stored, string expected)
+    {
+        _accounts.Apply(Sharing(
+            new() { Account = "EAST", Subject = "box.own.*", IsService = true }, new ExportOptions { Subject = "box.own.*", IsService = true }));
+        var (boxes, orders) = (new Store(), new Store());
+        _east.Connection.Account.Router.Replace([], [boxes.Capture("box.>"), orders.Capture("orders.>")]);
+        Deliver("box.own.in", stored);
+        Assert.Equal(expected, boxes.Subject);
     }
 
     [Fact]
@@ -205,6 +263,31 @@ public sealed class AccountTests : IDisposable
 
     private static PublishedMessage Message(string subject, string replyTo = "") =>
         new() { Subject = Encoding.ASCII.GetBytes(subject), ReplyTo = Encoding.ASCII.GetBytes(replyTo), TotalSizeDigits = "0"u8 };
+
+    /// <summary>Sends a stored message as a push consumer of the importer does.</summary>
+    private void Deliver(string subject, string stored)
+    {
+        var publisher = _west.Connection.Account.Router.CreatePublisher();
+        publisher.Publish(Message(subject, "$JS.ACK.S.C.1.1.1.1.0") with { StoredSubject = Encoding.ASCII.GetBytes(stored) });
+        publisher.Flush();
+    }
+
+    private sealed class Store : IInternalSubscriber
+    {
+        /// <summary>The subject under which a stream would store the last message.</summary>
+        public string? Subject { get; private set; }
+
+        public InternalSubscription Capture(string pattern) =>
+            new(Encoding.ASCII.GetBytes(pattern), this, predicate: null, InterestScope.ThisServer) { TakesImports = true };
+
+        public void OnMessage(in PublishedMessage message) =>
+            Subject = Encoding.ASCII.GetString(DeniedSubjects.HasOne(message) ? message.Subject : message.ShownSubject);
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush.
+        }
+    }
 
     private sealed class Mirror : IInternalSubscriber
     {

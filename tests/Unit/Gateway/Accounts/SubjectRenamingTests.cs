@@ -20,6 +20,9 @@ public sealed class SubjectRenamingTests
     [InlineData("a.*", "b.$1.$1", "a.x", "b.x.x")]
     [InlineData("a.b", "c.*", "a.b", "c.*")]
     [InlineData("a.b", "c.>", "a.b", "c.>")]
+    [InlineData("a.{{split(1,-)}}.WEST.*", "b.*", "a.{{split(1,-)}}.WEST.x-y", "b.x-y")]
+    [InlineData("a.*.{{sliceFromLeft(1,2)}}", "b.$1", "a.wxyz.{{sliceFromLeft(1,2)}}", "b.wxyz")]
+    [InlineData("$JS.{{random(9)}}.$01.*", "b.*", "$JS.{{random(9)}}.$01.x", "b.x")]
     public void Names_LeadThereAndBack(string there, string here, string subject, string expected)
     {
         Assert.Null(SubjectRenaming.Parse(there, here, out var renaming));
