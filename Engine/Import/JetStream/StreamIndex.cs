@@ -36,8 +36,12 @@ internal sealed class StreamIndex
     public SequenceBits Deleted { get; } = new();
 
     /// <summary>Reads <c>index.db</c>; null if it is damaged, as after a kill in the middle of its writing. The blocks can do without it.</summary>
+    /// <param name="file">The content of the file.</param>
+    /// <param name="stream">The stream's name.</param>
+    /// <param name="key">Decrypts the file; null if it is plain.</param>
+    /// <param name="takeSubject">Takes each subject with the number of its messages.</param>
     /// <exception cref="SourceException">It is of a newer version.</exception>
-    public static StreamIndex? Read(ReadOnlySpan<byte> file, string stream, FileKey? key)
+    public static StreamIndex? Read(ReadOnlySpan<byte> file, string stream, FileKey? key, Action<ReadOnlySpan<byte>, ulong>? takeSubject = null)
     {
         if (file.Length <= HighwayHash.Size
             || new HighwayHash(stream).Compute(file[..^HighwayHash.Size]) != BinaryPrimitives.ReadUInt64LittleEndian(file[^HighwayHash.Size..]))
@@ -52,7 +56,7 @@ internal sealed class StreamIndex
             {
                 (Magic, > NewestVersion and var version) =>
                     throw new SourceException($"The {File} of stream {stream} has version {version}, and only those up to {NewestVersion} are known."),
-                (Magic, > 0 and var version) => Read(ref reader, version),
+                (Magic, > 0 and var version) => Read(ref reader, version, takeSubject),
                 _ => null,
             };
         }
@@ -108,7 +112,7 @@ internal sealed class StreamIndex
         }
     }
 
-    private static StreamIndex? Read(ref FieldReader reader, byte version)
+    private static StreamIndex? Read(ref FieldReader reader, byte version, Action<ReadOnlySpan<byte>, ulong>? takeSubject)
     {
         var index = new StreamIndex { Messages = (long)reader.ReadNumber(), Bytes = (long)reader.ReadNumber(), FirstSequence = reader.ReadNumber() };
         var firstTime = reader.ReadSigned();
@@ -116,9 +120,10 @@ internal sealed class StreamIndex
         for (var subjects = reader.ReadNumber(); subjects > 0; subjects--)
         {
             // The number of a subject's messages, and its first and last block. Early versions leave the last one out where it must be the same.
-            if (!reader.Read(reader.ReadNumber()).IsEmpty)
+            if (reader.Read(reader.ReadNumber()) is { IsEmpty: false } subject)
             {
                 var count = reader.ReadNumber();
+                takeSubject?.Invoke(subject, count);
                 index.MostOfOneSubject = Math.Max(index.MostOfOneSubject, count);
                 reader.SkipNumbers(count > 1 || version >= 4 ? 2 : 1);
             }

@@ -91,7 +91,11 @@ internal sealed partial class JetStreamApi
         var reads = new DirectReads(Streams.Account, channels, time, catalog.SuperCluster is null ? null : new MirrorChecks(grains, time));
         _gets = new DirectGets(reads, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
-        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger) { CheckLetters = letters.FindObstacleAsync };
+        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger)
+        {
+            CheckLetters = letters.FindObstacleAsync,
+            Domain = _domain,
+        };
         if (catalog.SuperCluster is { } cluster)
         {
             Lists = new MergedLists(cluster, Streams, _account, _domain);

@@ -94,6 +94,10 @@ public static class ImportedSettings
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
     public static string IdOf(string server) => SubjectNames.Hash(server);
 
+    /// <summary>The mirror or source of the same account and <paramref name="domain"/> for which nats-server has made a consumer; null for others.</summary>
+    internal static string? FindLocalCopy(ConsumerConfig config, string account, string? domain) => !IsOfLocalCopy(config, account, domain) ? null
+        : config.Metadata!.GetValueOrDefault("_nats.src.stream") ?? config.Metadata!.GetValueOrDefault("_nats.mirror.stream");
+
     /// <summary>The stream of retained messages stays in use, so it gets the settings with which Bayou would have created it.</summary>
     private static StreamConfig AdaptToMqtt(string name, StreamConfig config) => name switch
     {

@@ -82,6 +82,7 @@ internal sealed class StreamBackupReader
         }
 
         LastSequence = Math.Max(LastSequence, _erased.Append(0ul).Max());
+        _index.Compare(LastSequence, Blocks(), LimitsOf(Stream ?? new()));
         if (Channel is null && Stream?.Metadata?.GetValueOrDefault(ChannelMetadataKeys.Channel) is { } known)
         {
             // The backup comes from a version that did not save durables, or from a nats-server that the channel was moved to.
@@ -112,7 +113,7 @@ internal sealed class StreamBackupReader
     public IEnumerable<StoredMessage> ReadMessages(ulong first) => (_isArchive
         ? Entries().Where(static entry => entry.Sequence > 0)
             .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
-        : Files().Where(static file => IsBlock(file.Name)).SelectMany(file => ReadBlock(file.Name, file.Content)))
+        : Blocks().SelectMany(file => ReadBlock(file.Name, file.Content)))
         .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
 
     /// <summary>Bytes that the messages from a sequence on count against limits.</summary>
@@ -124,6 +125,9 @@ internal sealed class StreamBackupReader
             static file => ApiJson.TryRead<ArchivedIds>(file.Content, out var read) && read.IsValid ? read.Ids : throw ArchivedMemory.Damaged());
 
     private static bool IsBlock(string name) => name.StartsWith("msgs/", StringComparison.Ordinal) && name.EndsWith(".blk", StringComparison.Ordinal);
+
+    private static SnapshotLimits LimitsOf(StreamConfig config) => new(
+        config.MaxMessagesPerSubject, config.AllowRollup, DropsOldest: config.Discard != DiscardPolicy.New && (config.MaxMessages > 0 || config.MaxBytes > 0));
 
     private static T ReadDescription<T>(byte[] content, out DateTimeOffset created)
         where T : class, new()
@@ -197,9 +201,11 @@ internal sealed class StreamBackupReader
 
     private IEnumerable<StoredMessage> ReadBlock(string name, byte[] content)
     {
-        var isDeleted = _index.FindDeleted(name, LastSequence);
+        var isDeleted = _index.FindDeleted(name);
         return NatsBlockFormat.Read(content, []).Where(message => !isDeleted(message.Sequence));
     }
+
+    private IEnumerable<(string Name, byte[] Content)> Blocks() => Files().Where(static file => IsBlock(file.Name));
 
     private UnpackedBackup Unpack() => new(_backup, _maxBytes);
 

@@ -40,6 +40,9 @@ internal sealed partial class StreamRestores(
     /// <summary>Says why a sender with these rights may not name a stream for dead letters; null if it may.</summary>
     public required Func<string, WriteRights?, Task<string?>> CheckLetters { get; init; }
 
+    /// <summary>The domain of this JetStream; null for none.</summary>
+    public required string? Domain { get; init; }
+
     /// <summary>The subjects on which clients send their chunks.</summary>
     public static string ChunkSubjects => Prefix + ">";
 
@@ -261,6 +264,7 @@ internal sealed partial class StreamRestores(
             }
         }
 
+        await LeaveOutConsumersOfCopiesAsync(backup, config.Name);
         var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
         var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
         {
@@ -300,6 +304,23 @@ internal sealed partial class StreamRestores(
         StoredMessage Seal(StoredMessage message) => end.LastSequence - message.Sequence <= MaxSpan
             ? stored.Seal(message)
             : throw new InvalidDataException($"the first and the last sequence are more than {MaxSpan} apart");
+    }
+
+    /// <summary>
+    /// A local mirror or source reads without the consumer that nats-server has made for it, so that one would keep every message for ever. It stays while
+    /// its copy is missing, since nothing else would keep the messages for that.
+    /// </summary>
+    private async Task LeaveOutConsumersOfCopiesAsync(StreamBackupReader backup, string stream)
+    {
+        foreach (var (name, consumer) in backup.Consumers.Where(_ => backup.Memory is null).ToList())
+        {
+            if (ImportedSettings.FindLocalCopy(consumer.Config, streams.Account.Name, Domain) is { } copier && SubjectNames.IsName(copier)
+                && await streams.FindAsync(copier) is { } copy
+                && copy.Origins.Any(origin => origin is { IsLocal: true, Consumer: "" } && origin.Name == stream))
+            {
+                backup.Consumers.Remove(name);
+            }
+        }
     }
 
     private static ApiError? ErrorOf(StreamChange change) => change.Outcome switch

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -11,6 +12,24 @@ namespace Bayou.ProcessTests.Backups;
 public sealed class LiveRestoreTests
 {
     private const int Count = 50;
+
+    /// <summary>By nats-server 2.14.5, of the stream of interest ORIGIN. Its three messages wait for the consumer through which stream S sources it.</summary>
+    private const string OfSourcedStream = """
+        /wYAAFMyc1R3TwCmBQAedaLUgHxUUGF4SGVhZGVycy4wL21ldGEuaW5mABEBFQA+ADAJAAAACQcEMAAJABUIEDAwMzYABQAJBCQAMDExNjQ0ACB4EYcVAD5WTQAcdXN0YXIAMDAVAD0R
+        QxUAonQzMCBtdGltZT0xNzk4ODM3MzI0LjM2NzY4MTA3OAoVAB0RJRkAsQBx8xUARzITAhAwMDAwNnnwPggAYDEwMDEAMTUzMTYwMTIxMTQAMDEyNDE2ACBxlBUAVZEADG5hdHMVABR+
+        IACFux3dZkoAERoVAH3wR3siQ3JlYXRlZCI6IjIwMjctMDEtMDFUMjE6MDI6MDIuODQxMjUxODU3WiIsIm5hbWUiOiJPUklHSU4iLCJzdWJqZWN0cyI6WxEVqF0sInJldGVudGlvbiI6
+        ImludGVyZXN0IiwibWF4X2NvbnN1bWVycyI6LTEJEwhtc2cdDgxieXRlHR0UYWdlIjowGSkQX3Blcl8NdhkmHG1zZ19zaXplCTjwRWRpc2NhcmQiOiJvbGQiLCJzdG9yYWdlIjoiZmls
+        ZSIsIm51bV9yZXBsaWNhcyI6MSwiZHVwbGljYXRlX3dpbmRvdyI6MTItzzAwMDAsImNvbXByZXNzCdOEbm9uZSIsImFsbG93X2RpcmVjdCI6ZmFsc2UsIm1pcnJvcj4WABRzZWFsZWQV
+        JShkZW55X2RlbGV0ZTYUAAxwdXJnGRMJYShyb2xsdXBfaGRycxUaMUYoX2xpbWl0cyI6e30RLxhtc2dfdHRsFSuEbWV0YWRhdGEiOnsiX25hdHMucmVxLmxldmVsIjoiMCJ9fVGOFQB9
+        EYwZAGYARgAKCHN1bTGHFQA/ZUe9GzoQAFIACgA3GQBoAnHzFQBCMkIEegAKDDAwMjAVAAkANBkAYwA8ZjdmOWY3YWI5ODA3N2NhNjK5AREMGQDXABBtc2dzLzIFCBAxLmJsazH6FQA9
+        OvAHPgAOSgAIDDIwMjMZAGMCCHNnc3HzFQBDMj8EfgAICDE1NxUACAg2MTAZAGIAECUAAAABLa4k5aZLDwTB9hgGABbNETR4eGnHBy3Ce5UlAAAAAgkkDACkiX82JQAwKlVLtcFgee0l
+        AAAAAw0ACGnEgxUABhwjqRgXUeEvPQkfEQUZAH8ARgAIHGluZGV4LmRiFQB1CDYwNxkAZwJx8xUAQjI7BIIACEIAGgwzMzYxGQBiAGQLBANvAcqb3fSBweD2MQPSkZ74gcHg9jEBBhYE
+        CEADAQEBAW8BAAOI9sADAAAAAfHKHN6lenUBdjvOGQCFANaHAUhvYnMvSlNfU1JDX042bFhsclNGNg8Q7iEeDQDGABAMNTExMBkAYgJOAARx8xUAMzKMBH4ACAg3MzQ6ABAINTY37gAY
+        GQAnAHYAIjwzLjAwODMxMjE5MloiLCJOCQA6MAYoIiwiZHVyYWJsZV8aISJGIQBiGQBkZGVsaXZlcl9wb2xpY3kiOiJhbGwiLCJhY2sZEzBmbG93X2NvbnRyb2wiFg0iDTcWBCIUcmVw
+        bGF5GTAUaW5zdGFuHnQiBUsgZW5kaW5nIjoxEtEhMlEAEDp0cnVlGYkiXiJ8IiRKUy5TLm94MmkySUJaIiwiaWRsZV9oZWFydGJlYXQJTcncPlUiKDAsInNvdXJjaW5nEWB2iiEINCIs
+        GqAhLHNyYy5hY2MiOiIkRzIVAGBzdHJlYW0iOiJTIn0sInBhdXNlX3VudGlsOrojIDM6MDA6MDBaIpLbIU4ABDIPGIUN9iEcKSRC+B8eCBhKABgINTE07gAIGQBAAvbzAzJ7BH4ACEYA
+        IAw1NzEyGQBiADwzYzJiMGIzMjRiZDU5MzUxGQDsAIIACBBvLmRhdPYVAsYACAg0NDHuACgZACcCTgAEcfMVADMyMASCAAgAMRUACQgxNjUZAGIAABYe2B8RBxkA6wQ=
+        """;
 
     [Fact]
     public async Task Full_stream_loses_no_message_on_its_way_under_a_key()
@@ -257,6 +276,29 @@ public sealed class LiveRestoreTests
         await DeleteAsync(nats, "S");
         await new Inventory(nats, "").RestoreStreamsAsync(snapshots, copies: []);
         Assert.Equal(1, await CountAsync(nats, "S"));
+    }
+
+    [Fact]
+    public async Task Consumer_that_nats_server_made_for_a_copy_is_left_out_where_that_copy_is_there()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartAsync(directory.Path);
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        Assert.Equal(1, await RestoreAsync());
+        Assert.Equal(3, await CountAsync(nats, "ORIGIN"));
+
+        await DeleteAsync(nats, "ORIGIN");
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","sources":[{"name":"ORIGIN"}]}""");
+        Assert.Equal(0, await RestoreAsync());
+        await ConfiguredServers.UntilAsync(() => CountAsync(nats, "S"), static messages => messages == 3);
+        await ConfiguredServers.UntilAsync(() => CountAsync(nats, "ORIGIN"), static messages => messages == 0);
+
+        async Task<int> RestoreAsync()
+        {
+            var request = JsonNode.Parse("""{"config":{"name":"ORIGIN","retention":"interest"},"state":{"messages":3,"first_seq":1,"last_seq":3}}""")!;
+            await new Inventory(nats, "").RestoreStreamsAsync([(request, [Convert.FromBase64String(OfSourcedStream)])], copies: []);
+            return (await nats.AskJetStreamAsync("CONSUMER.NAMES.ORIGIN")).GetProperty("total").GetInt32();
+        }
     }
 
     [Fact]

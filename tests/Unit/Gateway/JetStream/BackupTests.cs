@@ -71,9 +71,15 @@ public sealed class BackupTests
     public void MessagesThatOnlyAnIndexCallsDeleted_StayDeleted(string backup, ulong last) =>
         Assert.Equal([1, last], new StreamBackupReader(new MemoryStream(Bytes(backup))).ReadMessages(first: 1).Select(static message => message.Sequence));
 
-    /// <summary>nats-server writes the index last, so it may know of a newer value that the blocks of the backup lack.</summary>
-    [Fact]
-    public void IndexThatIsAheadOfTheBlocks_TakesNoKeyItsOnlyValue()
+    /// <summary>nats-server writes the index last, so it may know of a newer value that the blocks of the backup lack: here message 4, of the key z.</summary>
+    /// <param name="key">The key of messages 2 and 3.</param>
+    /// <param name="hasSuccessor">Whether the block has message 3 and its tombstone.</param>
+    /// <param name="expected">The sequences that are restored.</param>
+    [Theory]
+    [InlineData('z', false, "1 2")]
+    [InlineData('z', true, "1")]
+    [InlineData('a', false, "1")]
+    public void IndexThatIsAheadOfTheBlocks_LeavesOnlyTheValuesWhoseSuccessorIsMissing(char key, bool hasSuccessor, string expected)
     {
         using var files = new MemoryStream();
         using (var tar = new TarReader(new MemoryStream(Unpack(Bytes(OfBucket)))))
@@ -85,7 +91,9 @@ public sealed class BackupTests
                 {
                     var block = new byte[entry.Length];
                     entry.DataStream!.ReadExactly(block);
-                    entry.DataStream = new MemoryStream(block[..NatsBlockFormat.Read(block, []).Take(2).Sum(NatsBlockFormat.SizeOf)]);
+                    block = Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(block).Replace("KVA.a", $"KVA.{key}", StringComparison.Ordinal));
+                    int[] sizes = [.. NatsBlockFormat.Read(block, []).Select(NatsBlockFormat.SizeOf)];
+                    entry.DataStream = new MemoryStream(hasSuccessor ? [.. block[..sizes[..3].Sum()], .. block[sizes.Sum()..]] : block[..sizes[..2].Sum()]);
                 }
 
                 changed.WriteEntry(entry);
@@ -95,7 +103,7 @@ public sealed class BackupTests
         using var packed = new MemoryStream();
         packed.Write(S2Format.Start);
         S2Format.Write(packed, files.ToArray());
-        Assert.Equal(["1 KVA.keep x", "2 KVA.a old"], new StreamBackupReader(packed).ReadMessages(first: 1).Select(Describe));
+        Assert.Equal(expected, string.Join(' ', new StreamBackupReader(packed).ReadMessages(first: 1).Select(static message => message.Sequence)));
     }
 
     [Fact]
