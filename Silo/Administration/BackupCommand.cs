@@ -1,12 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using System.IO.Pipes;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Interfaces;
 using Bayou.Silo.BackupPlaces;
 using Bayou.Silo.Commands;
-using Microsoft.Win32.SafeHandles;
 
 namespace Bayou.Silo.Administration;
 
@@ -15,7 +13,7 @@ internal sealed class BackupCommand(AdminConsole console)
 {
     public const string Name = "backup";
 
-    private const string StandardOutput = "-";
+    private const string Dash = "-";
     private const string NoMatch = "No stream or channel has that name. One of an account is written ACCOUNT/NAME.";
 
     private readonly Argument<string?> _file = new("file")
@@ -71,28 +69,6 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private static bool HasFault(IEnumerable<BackupRemark> remarks) => remarks.Any(static remark => remark.IsFault);
 
-    /// <summary>The console's own stream takes a write for done when the reader of its pipe has ended.</summary>
-    private static Stream OpenStandardOutput()
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            return Console.OpenStandardOutput();
-        }
-
-        // A pipe's stream never finishes closing a handle that it does not own. The console's writers have a copy of this one.
-        var handle = new SafePipeHandle(preexistingHandle: 1, ownsHandle: true);
-        try
-        {
-            return new AnonymousPipeClientStream(PipeDirection.Out, handle);
-        }
-        catch (IOException)
-        {
-            // It is no pipe, and has to stay open.
-            handle.SetHandleAsInvalid();
-            return Console.OpenStandardOutput();
-        }
-    }
-
     private bool MayHaveChannels(string file)
     {
         try
@@ -109,9 +85,9 @@ internal sealed class BackupCommand(AdminConsole console)
     /// <summary>Saves the backup, and returns its reader and a line about it.</summary>
     private (BackupReader Reader, string Line) Save(Stream answer, string file, bool isOfAll)
     {
-        if (file == StandardOutput)
+        if (file == Dash)
         {
-            using var output = OpenStandardOutput();
+            using var output = new StandardOutput();
             var reader = new BackupReader(answer, output);
             return reader.ReadToEnd().Channels > 0 || isOfAll || HasFault(reader.Remarks) ? (reader, "") : throw new IOException(NoMatch);
         }
@@ -151,9 +127,19 @@ internal sealed class BackupCommand(AdminConsole console)
 
     private async Task<int> SaveAsync(ParseResult parse, string path, AdminClient client, CancellationToken cancellation)
     {
-        if (path != StandardOutput && BackupPlace.IsRepository(path, console.Files))
+        if (path != Dash && BackupPlace.IsRepository(path, console.Files))
         {
             throw new IOException($"{path} is no file. Generations go there with --to.");
+        }
+
+        if (path != Dash && console.Files.IsSpecial(path))
+        {
+            throw new IOException($"{path} is a link, a pipe or a device, which the backup would replace. Name a file, or - for standard output.");
+        }
+
+        if (parse.GetResult(_keep) is { Implicit: false })
+        {
+            await console.Errors.WriteLineAsync("--keep has no effect on a file. Generations are kept with --to.");
         }
 
         var query = new BackupFileQuery { Channel = parse.GetValue(_channel), Partial = true };

@@ -7,6 +7,9 @@ internal interface IBackupFiles
 {
     bool IsFolder(string path);
 
+    /// <summary>Whether a name is that of a link, a named pipe or a device.</summary>
+    bool IsSpecial(string path) => false;
+
     /// <summary>A repository in a directory, which need not exist yet.</summary>
     IBackupFolder OpenFolder(string path);
 

@@ -8,6 +8,30 @@ internal sealed class LocalBackupFiles : IBackupFiles
 {
     public bool IsFolder(string path) => Directory.Exists(path);
 
+    public bool IsSpecial(string path)
+    {
+        var found = new FileInfo(path);
+        if (found is not { LinkTarget: null, Exists: true, Length: 0 })
+        {
+            return found.LinkTarget is not null;
+        }
+
+        // The runtime does not tell the kind of a file. Pipes and devices look empty, and cannot be given the length that they have.
+        var isOpen = false;
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+            isOpen = true;
+            file.SetLength(file.Length);
+            return false;
+        }
+        catch (Exception exception) when (exception is IOException or NotSupportedException or UnauthorizedAccessException)
+        {
+            // A file that is locked, or may not be written, can still be replaced.
+            return isOpen;
+        }
+    }
+
     public IBackupFolder OpenFolder(string path) => new DirectoryFolder(path);
 
     public Stream OpenRead(string path) => File.OpenRead(path);

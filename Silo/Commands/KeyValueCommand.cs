@@ -45,15 +45,17 @@ internal sealed class KeyValueCommand
         Extend(new Command("put", "Store a value") { _bucket, _key, _value }, PutAsync),
         Extend(new Command("delete", "Delete a key; its history stays") { _bucket, _key }, DeleteAsync),
         Extend(new Command("history", "Show earlier values of a key") { _bucket, _key }, ShowHistoryAsync),
-        Extend(new Command("watch", "Show all values, then every change") { _bucket, _keys }, WatchAsync),
+        Extend(new Command("watch", "Show all values, then every change") { _bucket, _keys }, WatchAsync, isEndless: true),
     };
 
-    private Command Extend(Command command, Func<ParseResult, NatsKVContext, CancellationToken, Task<int>> act)
+    private Command Extend(Command command, Func<ParseResult, NatsKVContext, CancellationToken, Task<int>> act, bool isEndless = false)
     {
         _console.Extend(command).SetAction((parse, cancellation) => _console.ExecuteAsync(
             parse,
             (nats, ending) => _console.ExecuteOnAsync(
-                $"bucket {parse.GetValue(_bucket) ?? parse.GetValue(_listed)}", act(parse, new NatsKVContext(new NatsJSContext(nats)), ending)),
+                $"bucket {parse.GetValue(_bucket) ?? parse.GetValue(_listed)}",
+                act(parse, new NatsKVContext(new NatsJSContext(nats)), ending),
+                isEndless ? CancellationToken.None : cancellation),
             cancellation));
         return command;
     }
@@ -90,7 +92,7 @@ internal sealed class KeyValueCommand
             return await _console.FailAsync($"There is no key {key} in bucket {bucket}.", AdminExitCode.Refused);
         }
 
-        await using var output = Console.OpenStandardOutput();
+        await using var output = new StandardOutput();
         await output.WriteAsync(found.Value.Value, cancellation);
         if (!Console.IsOutputRedirected)
         {

@@ -138,11 +138,22 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     public void ReportLater(string line) => _result = line + Environment.NewLine;
 
     /// <summary>Awaits an action on a bucket or object store, and reports by name a store that does not exist.</summary>
-    public async Task<int> ExecuteOnAsync(string store, Task<int> acting)
+    /// <param name="store">The store in words.</param>
+    /// <param name="acting">The action.</param>
+    /// <param name="interruption">The user's signal, for an action that has failed if it is ended by one.</param>
+    public async Task<int> ExecuteOnAsync(string store, Task<int> acting, CancellationToken interruption)
     {
         try
         {
             return await acting;
+        }
+        catch (OperationCanceledException) when (interruption.IsCancellationRequested)
+        {
+            return await FailAsync("Interrupted before the end.", AdminExitCode.Refused);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return await FailAsync(exception.Message, AdminExitCode.Refused);
         }
         catch (NatsJSApiException exception) when (exception.Error.ErrCode == StreamNotFound)
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.IO.Pipelines;
 using NATS.Client.JetStream;
 using NATS.Client.ObjectStore;
 using NATS.Client.ObjectStore.Models;
@@ -27,15 +28,17 @@ internal sealed class ObjectCommand
         Extend(new Command("put", "Store a file") { _store, _file, _givenName }, PutAsync),
         Extend(new Command("get", "Get an object and check its digest") { _store, _object, _output }, GetAsync),
         Extend(new Command("delete", "Delete an object") { _store, _object }, DeleteAsync),
-        Extend(new Command("watch", "Show all objects, then every change") { _store }, WatchAsync),
+        Extend(new Command("watch", "Show all objects, then every change") { _store }, WatchAsync, isEndless: true),
     };
 
-    private Command Extend(Command command, Func<ParseResult, NatsObjContext, CancellationToken, Task<int>> act)
+    private Command Extend(Command command, Func<ParseResult, NatsObjContext, CancellationToken, Task<int>> act, bool isEndless = false)
     {
         _console.Extend(command).SetAction((parse, cancellation) => _console.ExecuteAsync(
             parse,
             (nats, ending) => _console.ExecuteOnAsync(
-                $"object store {parse.GetValue(_store)}", act(parse, new NatsObjContext(new NatsJSContext(nats)), ending)),
+                $"object store {parse.GetValue(_store)}",
+                act(parse, new NatsObjContext(new NatsJSContext(nats)), ending),
+                isEndless ? CancellationToken.None : cancellation),
             cancellation));
         return command;
     }
@@ -89,9 +92,35 @@ internal sealed class ObjectCommand
             return await _console.FailAsync($"There is no object {name} in store {bucket}.", AdminExitCode.Refused);
         }
 
-        await using var target = parse.GetValue(_output) is { } path ? File.Create(path) : Console.OpenStandardOutput();
-        await store.GetAsync(name, target, leaveOpen: true, cancellation);
-        return AdminExitCode.Done;
+        await using Stream target = parse.GetValue(_output) is { } path ? File.Create(path) : new StandardOutput();
+
+        // The library never returns after a write of its own has failed, so it gets a target that cannot fail.
+        var pipe = new Pipe();
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        _ = FetchAsync(ending.Token);
+        try
+        {
+            await pipe.Reader.CopyToAsync(target, cancellation);
+            return AdminExitCode.Done;
+        }
+        finally
+        {
+            await ending.CancelAsync();
+        }
+
+        async Task FetchAsync(CancellationToken ended)
+        {
+            try
+            {
+                await store.GetAsync(name, pipe.Writer.AsStream(leaveOpen: true), leaveOpen: true, ended);
+                await pipe.Writer.CompleteAsync();
+            }
+            catch (Exception exception)
+            {
+                // The reader gets it.
+                await pipe.Writer.CompleteAsync(exception);
+            }
+        }
     }
 
     private async Task<int> DeleteAsync(ParseResult parse, NatsObjContext stores, CancellationToken cancellation)

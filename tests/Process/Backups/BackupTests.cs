@@ -103,6 +103,31 @@ public sealed class BackupTests
             ["sh", "-c", $"({ServerProgram.Path} backup - --server {server.Monitoring}; echo exit code $? >&2) | {reader}"])).Output;
     }
 
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Value_or_object_that_is_not_written_whole_is_a_failure()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] });
+
+        // Both are more than a pipe holds.
+        await File.WriteAllBytesAsync(directory.File("value"), new byte[900_000], TestContext.Current.CancellationToken);
+        await File.WriteAllBytesAsync(directory.File("object"), new byte[30_000_000], TestContext.Current.CancellationToken);
+        var script = $$"""
+            export NATS_URL=nats://127.0.0.1:{{server.Port}}; b={{ServerProgram.Path}}
+            { $b kv add b && $b kv put b k < value && $b object add s && $b object put s object; } > made
+            for get in "kv get b k" "object get s object"; do
+              ($b $get 2> errors; echo $? > code) | true; cat code
+              ($b $get; echo $? > code) | wc -c | tr -d ' '; cat code
+            done
+            $b object get s object -o missing/file 2> errors; echo $?
+            mkfifo pipe; $b object get s object > pipe 2> errors &
+            { head -c 1; kill $!; cat; } < pipe > got
+            if wait $! && ! cmp -s got object; then echo cut; fi
+            """;
+        Assert.Equal("1 900000 0 1 30000000 0 1", (await Programs.RunAsync(["sh", "-c", script], directory.Path)).Trim().Replace('\n', ' '));
+    }
+
     /// <summary>A link stands for a mount point, which only root could make.</summary>
     [Fact]
     public async Task Restore_fills_a_volume_in_place_also_after_a_failed_try()

@@ -82,6 +82,36 @@ public sealed class BackupCommandTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("link")]
+    [InlineData("named pipe")]
+    public async Task NameThatIsNoPlainFile_IsNotReplaced(string kind)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            await RunAsync(new Generation(), _directory.File("older"));
+            await Programs.RunAsync(kind == "link" ? ["ln", "-s", "older", Target] : ["mkfifo", Target]);
+            Assert.Equal(AdminExitCode.Refused, (await RunAsync(new Generation(), Target)).ExitCode);
+            await Programs.RunAsync(["test", kind == "link" ? "-L" : "-p", Target]);
+        }
+    }
+
+    [Fact]
+    public async Task EmptyFile_IsReplaced()
+    {
+        await File.WriteAllBytesAsync(Target, [], TestContext.Current.CancellationToken);
+        Assert.Equal(AdminExitCode.Done, (await RunAsync(new Generation(), Target)).ExitCode);
+    }
+
+    [Theory]
+    [InlineData]
+    [InlineData("--keep", "3")]
+    public async Task KeepBesideAFile_IsSaidToHaveNoEffect(params string[] more)
+    {
+        var (exitCode, text) = await RunAsync(new Generation(), [Target, .. more]);
+        Assert.Equal((AdminExitCode.Done, more.Length > 0), (exitCode, text.Contains("--keep", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task DirectoryInPlaceOfAFile_IsPointedToItsOption() =>
         Assert.Contains("--to", (await RunAsync(new Generation(), _directory.Path)).Text, StringComparison.Ordinal);
