@@ -27,6 +27,9 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
     /// <summary>Whether the stream has not been deleted, as far as this server knows.</summary>
     public bool Exists => api.Streams.Account.FindInCatalog(stream.Name)?.Created == stream.Created;
 
+    /// <summary>The server's <c>max_payload</c> when the outbox was opened.</summary>
+    private int MaxPayloadBytes { get; init; }
+
     private IStreamGrain Grain => services.Grains.GetStream(stream.Channel);
 
     /// <summary>
@@ -72,8 +75,16 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 
         return known is null && refusal is not null
             ? throw new IOException(refusal)
-            : new Outbox(api, await api.Streams.FindAsync(name) ?? throw Gone(), services) { Refusal = refusal };
+            : new Outbox(api, await api.Streams.FindAsync(name) ?? throw Gone(), services) { Refusal = refusal, MaxPayloadBytes = maxPayloadBytes };
     }
+
+    /// <summary>
+    /// Whether the stream is to be opened again: it has refused the settings, a reload has changed <c>max_payload</c>, or an edit has taken a subject from it.
+    /// Other differences do not count, or servers of a cluster with different settings would undo each other's updates for ever.
+    /// </summary>
+    public bool NeedsSettings(ForwardOptions options, int maxPayloadBytes) => Refusal is not null || maxPayloadBytes != MaxPayloadBytes
+        || (api.Streams.Account.FindInCatalog(stream.Name) is { } now && now.Version > stream.Version
+            && !options.Subjects.All(wanted => now.Subjects.Any(taken => Wildcards.Covers(taken, wanted))));
 
     /// <summary>Reads the messages behind a sequence, and says how far it has looked. Empty after some seconds without one.</summary>
     /// <exception cref="IOException">The stream has been deleted.</exception>

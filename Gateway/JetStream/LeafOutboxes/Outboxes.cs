@@ -54,10 +54,12 @@ internal sealed partial class Outboxes(
             _opened.TrySetResult();
         }
 
-        return [.. jobs, .. Remotes.Where(remote => OpeningOf(remote).IsRefused).Select(remote => new SettingsJob(this, remote, OpeningOf(remote), logger))];
+        return [.. jobs, .. Remotes.Where(NeedsSettings).Select(remote => new SettingsJob(this, remote, OpeningOf(remote), logger))];
     }
 
     private Opening OpeningOf(LeafRemote remote) => _openings.GetValue(remote, static _ => new Opening());
+
+    private bool NeedsSettings(LeafRemote remote) => OpeningOf(remote).Last?.NeedsSettings(remote.Forward!, settings.Options.MaxPayloadBytes) is true;
 
     private OutboxOwners OwnersIn(string account) => new(settings.Options.Leaves.Remotes, account);
 
@@ -78,7 +80,7 @@ internal sealed partial class Outboxes(
         var name = OwnersIn(remote.Account).Choose(options, ListOutboxes(remote.Account));
         var outbox = await Outbox.OpenAsync(
             find(remote.Account), name, options, settings.Options.MaxPayloadBytes, hubs.FindOtherForward(remote.Account), services).WaitAsync(end);
-        OpeningOf(remote).IsRefused = outbox.Refusal is not null;
+        OpeningOf(remote).Last = outbox;
         if (outbox.Refusal is null)
         {
             LogOpened(logger, options.Subjects, remote.Account, name, remote);
@@ -139,25 +141,25 @@ internal sealed partial class Outboxes(
     /// <summary>How far the outbox of one remote has been opened.</summary>
     private sealed class Opening
     {
-        private volatile bool _isRefused;
+        private volatile Outbox? _last;
 
         public TaskCompletionSource FirstTry { get; } = new();
 
-        /// <summary>Whether the stream has refused the remote's settings.</summary>
-        public bool IsRefused
+        /// <summary>The outbox as it was last opened; null before that.</summary>
+        public Outbox? Last
         {
-            get => _isRefused;
-            set => _isRefused = value;
+            get => _last;
+            set => _last = value;
         }
     }
 
-    /// <summary>Repeats an update that an outbox has refused. Its messages are forwarded meanwhile.</summary>
+    /// <summary>Updates an outbox that lacks the settings, again while it refuses them. Its messages are forwarded meanwhile.</summary>
     private sealed class SettingsJob(Outboxes owner, LeafRemote remote, Opening opening, ILogger logger)
         : Job(HubConnections.SettingsJobOf(remote), opening, remote.ToString())
     {
         public override async Task<bool> TryAsync(JobStatus status, CancellationToken end)
         {
-            if (opening.IsRefused && await owner.OpenAsync(remote, end) is { Refusal: { } refusal } outbox)
+            if (owner.NeedsSettings(remote) && await owner.OpenAsync(remote, end) is { Refusal: { } refusal } outbox)
             {
                 throw new IOException($"the stream {outbox.Name} keeps its former settings: {refusal}");
             }

@@ -34,7 +34,7 @@ public sealed class HubConnections
     /// <summary>Names the job that forwards the outbox of a remote that has <c>forward</c>.</summary>
     public static JobKey JobOf(LeafRemote remote) => new(JobKind.Outbox, new ChannelKey(remote.Account, remote.Forward!.Stream).ToString());
 
-    /// <summary>Names the job that gives such an outbox the settings that it has refused.</summary>
+    /// <summary>Names the job that gives such an outbox the settings that it lacks.</summary>
     public static JobKey SettingsJobOf(LeafRemote remote) => JobOf(remote) with { Place = 1 };
 
     /// <summary>Why the outbox of a connection's remote is not forwarded; null if it is, or if there is none.</summary>
