@@ -10,7 +10,8 @@ namespace Bayou.Gateway.Permissions;
 /// <param name="hasDialed">
 /// Whether this server has dialed, and so may send such answers beyond its allow list. The other way round they could be those of any account.
 /// </param>
-internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, PeerFence fence, bool hasDialed)
+/// <param name="isHubStrict">Whether the other server ends the connection for interest in a subject that no entry without a queue group allows.</param>
+internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, PeerFence fence, bool hasDialed, bool isHubStrict = false)
 {
     private readonly SubscribeRules? _sent = sent.AreUnrestricted ? null : new SubscribeRules(sent);
     private readonly bool _hasAllowList = sent.Allow.Count > 0;
@@ -21,6 +22,11 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
         : new SubjectPatterns(received.Publish.Allow.Select(static entry => entry.Split(' ')[0]));
 
     private readonly SubjectPatterns _denied = new(received.Publish.Deny);
+
+    /// <summary>The subjects without wildcards that a strict hub may hear of; null for all. It would send no message on the others.</summary>
+    private readonly SubjectPatterns? _tolerated = isHubStrict && received.Publish.Allow.Count > 0
+        ? new SubjectPatterns(received.Publish.Allow.Where(static entry => !entry.Contains(' ', StringComparison.Ordinal)))
+        : null;
 
     /// <summary>Whether no permission, deny list or outbox narrows the connection.</summary>
     public bool PassAll => _sent is null && _allowed is null && _denied.IsEmpty && fence.Forwarded.IsEmpty;
@@ -58,7 +64,8 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
 
     /// <summary>Whether the other server may send any message that a pattern matches, and so is to hear of interest in it.</summary>
     public bool MayAnnounce(ReadOnlySpan<byte> pattern) =>
-        !fence.KeptOut.Cover(pattern) && (IsServiceReply(pattern) || (_allowed?.Overlap(pattern) is not false && !_denied.Cover(pattern)));
+        !fence.KeptOut.Cover(pattern) && (IsServiceReply(pattern) || (_allowed?.Overlap(pattern) is not false && !_denied.Cover(pattern)))
+        && (_tolerated is null || !SubjectRules.IsLiteral(pattern) || _tolerated.Match(pattern));
 
     private static bool IsServiceReply(ReadOnlySpan<byte> subject) => subject.StartsWith("_R_."u8);
 }

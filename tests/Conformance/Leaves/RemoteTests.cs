@@ -36,6 +36,28 @@ public sealed class RemoteTests : Sites
         static string Remotes(params Site[] hubs) => $"leafnodes {{ remotes: [ {string.Join(", ", hubs.Select(static hub => $"{{ url: {hub.Url()} }}"))} ] }}";
     }
 
+    [Theory, InlineData('B'), InlineData('n')]
+    public async Task A_subscription_that_the_hub_allows_only_to_a_queue_group_does_not_end_the_connection(char kind)
+    {
+        var (hub, leaf) = (Add(kind, "hub"), Add('B', "leaf"));
+        await hub.StartAsync($$"""
+            accounts { A { users: [ { user: A, password: A }, { user: L, password: L, permissions { subscribe: ["mark.*", "jobs workers"] } } ] } }
+            leafnodes { {{hub.Listen}} }
+            """);
+        await leaf.StartAsync($"leafnodes {{ remotes: [ {{ url: {hub.Url("L")} }} ] }}");
+        var (centre, worker) = (await hub.ConnectAsync("A"), await leaf.ConnectAsync());
+        await Site.SettleAsync(centre, worker);
+
+        var jobs = worker.Subscribe("jobs", queue: "workers");
+        worker.Subscribe("_R_.of.client");
+        await Site.SettleAsync(centre, worker);
+        centre.Publish("jobs", "one"u8);
+        await Site.SettleAsync(centre, worker);
+
+        Assert.DoesNotContain("Violation", leaf.Process.Log, StringComparison.Ordinal);
+        Assert.Equal(hub.IsBayou ? ["one"] : [], Site.Take(jobs));
+    }
+
     [Theory, MemberData(nameof(Mixed)), Trait("Stage", "long")]
     public async Task Certificates_WebSockets_and_a_proxy_carry_messages(string pair)
     {

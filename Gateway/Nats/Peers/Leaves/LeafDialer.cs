@@ -189,6 +189,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         RemoteAccount = welcome.RemoteAccount ?? "",
         HasJetStream = greeting.Jetstream,
         ServesApi = welcome.ServesApi || greeting is { Go: not null, Jetstream: true, Domain: null or "" },
+        IsNatsServer = greeting.Go is not null,
         IsHub = !remote.IsHub,
         IsIsolated = remote.IsIsolated || Peers.Options.Leaves.IsIsolated,
         TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,

@@ -35,6 +35,9 @@ internal sealed record LeafTerms
     /// <summary>Whether a server that this one has dialed has no domain, and answers requests to <c>$JS.API</c>, as each nats-server does.</summary>
     public bool ServesApi { get; init; }
 
+    /// <summary>Whether a server that this one has dialed is a nats-server.</summary>
+    public bool IsNatsServer { get; init; }
+
     /// <summary>Whether the other server is the hub.</summary>
     public required bool IsHub { get; init; }
 
@@ -92,7 +95,7 @@ internal sealed record LeafTerms
         {
             Forwarded = new SubjectPatterns(Forwarded),
         };
-        return new LeafRules(Sent, Received, fence, hasDialed);
+        return new LeafRules(Sent, Received, fence, hasDialed, isHubStrict: IsHub && IsNatsServer);
     }
 
     /// <summary>
