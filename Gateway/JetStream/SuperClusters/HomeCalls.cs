@@ -26,6 +26,9 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
 
     public bool Reaches(string cluster) => mesh.Find(cluster) is { Terms.SharesJetStream: true };
 
+    /// <summary>Finds the connection to a Bayou cluster that has a JetStream of another domain; null for any other cluster.</summary>
+    public ClusterPeer? FindApart(string cluster) => mesh.Find(cluster) is { Terms: { HasJetStream: true, SharesJetStream: false } } apart ? apart : null;
+
     /// <summary>Whether a cluster shares this one's JetStream, or may do so when it is in reach.</summary>
     public bool Knows(string cluster) => mesh.Clusters.Any(known => known.Name == cluster && known.Terms is null or { SharesJetStream: true });
 

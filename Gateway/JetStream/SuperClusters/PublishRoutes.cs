@@ -90,7 +90,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     private void Send(Route route, in PublishedMessage message, byte[]? address)
     {
         var entry = route.Entry;
-        if (address is null || !calls.TrySend(entry.Home, route.Replies, message, address))
+        if (address is null || !(calls.TrySend(entry.Home, route.Replies, message, address) || IsTakenByInterest(route, message)))
         {
             (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
             if (entry.NoAck || message.ReplyTo.IsEmpty)
@@ -103,6 +103,27 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
                 route.Replies.Send(message.ReplyTo, replyTo: [], new PubAck(entry.Name, domain).Refuse(ApiErrors.HomeNotAvail(entry.Home)));
             }
         }
+    }
+
+    /// <summary>Whether the home has another domain by now, and gets a publish by its interest. It answers itself then.</summary>
+    private bool IsTakenByInterest(Route route, in PublishedMessage message)
+    {
+        // An imported message is routed in its own account, and only a client's or a leaf's server sends to other clusters.
+        if (message.IsCaptured || message.Publisher is { Kind: not (ConnectionKind.Client or ConnectionKind.Leaf) }
+            || calls.FindApart(route.Entry.Home) is not { } home)
+        {
+            return false;
+        }
+
+        foreach (var subscription in route.Subscriptions)
+        {
+            if (Wildcards.Matches(subscription.Subject, message.Subject))
+            {
+                return home.HasAnnounced(route.Router, subscription.Subject);
+            }
+        }
+
+        return false;
     }
 
     private sealed class Route

@@ -104,7 +104,7 @@ internal sealed partial class SuperCluster
         _mesh.Changed += Compare;
         try
         {
-            while (true)
+            for (string[] apart = []; ; apart = WarnOfApart(apart))
             {
                 await Task.Delay(Interval, _time, stopping);
                 Compare();
@@ -116,6 +116,22 @@ internal sealed partial class SuperCluster
         }
 
         void Compare() => _ = CompareAllAsync();
+    }
+
+    /// <summary>
+    /// Returns the clusters that have left this domain and are still listed, and logs the new ones. Their names stay taken, since the regions of one JetStream
+    /// get a new domain one after the other.
+    /// </summary>
+    private string[] WarnOfApart(string[] known)
+    {
+        string[] apart = [.. _mesh.Clusters.Select(static cluster => cluster.Name)
+            .Where(name => Calls.FindApart(name) is not null && Directory.View.Entries.Any(entry => entry.Home == name))];
+        foreach (var cluster in apart.Except(known, StringComparer.Ordinal))
+        {
+            LogApart(cluster, $"$JS.API.META.FORGET.{cluster}");
+        }
+
+        return apart;
     }
 
     /// <summary>
@@ -138,4 +154,8 @@ internal sealed partial class SuperCluster
 
     [LoggerMessage(3302, LogLevel.Warning, "Reading the stored streams of other clusters failed, retrying")]
     private partial void LogNotFollowed(Exception exception);
+
+    [LoggerMessage(3304, LogLevel.Warning, "Cluster {Cluster} has another JetStream domain by now, and its streams count as out of reach. "
+        + "Give both clusters the same domain, or free the names of these streams by a request to {Subject} in the system account")]
+    private partial void LogApart(string cluster, string subject);
 }

@@ -12,6 +12,9 @@ internal sealed class PeerFence(IReadOnlyList<string> keptIn, IReadOnlyList<stri
     /// <summary>Subjects by which the servers of a nats-server cluster run their JetStream.</summary>
     public static readonly string[] OfJetStreamCluster = ["$JSC.>", "$NRG.>"];
 
+    /// <summary>The same without <c>$JSC.R.&gt;</c>, where mirrors and sources of any account get the answers of their origins.</summary>
+    public static readonly string[] OfJetStreamClusterButAnswers = ["$JSC.ACK.>", "$JSC.ARU.>", "$JSC.CI.>", "$JSC.SI.>", "$JSC.SYNC.>", "$NRG.>"];
+
     private readonly bool _areAllReserved = keptOut.All(static pattern => pattern[0] is '$' or '_');
 
     public SubjectPatterns KeptIn { get; } = new(keptIn);

@@ -50,6 +50,9 @@ public abstract class ClusterPeer : PacedPeer
 
     internal override string? RemoteName => Terms.ServerName;
 
+    /// <summary>Whether the other cluster has announced exactly this pattern, and gets its messages. Only an outbound connection knows.</summary>
+    public bool HasAnnounced(SubjectRouter account, ReadOnlySpan<byte> pattern) => Subscriptions.Contains(account.Account, pattern);
+
     /// <summary>The lines that begin the interest in an account. A nats-server drops plain interest that comes before them.</summary>
     internal byte[] OpeningOf(byte[] account)
     {
@@ -102,9 +105,9 @@ public sealed record ClusterTerms
     /// </summary>
     internal PeerFence ToFence(StreamingOptions? streaming)
     {
-        string[] jetStream = SharesJetStream ? [] : [.. PeerFence.OfJetStream, .. PeerFence.OfJetStreamCluster];
-        var keptIn = LendsJetStream ? PeerFence.OfJetStreamCluster : jetStream;
-        var keptOut = BorrowsJetStream ? PeerFence.OfJetStreamCluster : jetStream;
+        string[] jetStream = SharesJetStream ? [] : [.. PeerFence.OfJetStream, .. PeerFence.OfJetStreamClusterButAnswers];
+        var keptIn = LendsJetStream ? PeerFence.OfJetStreamClusterButAnswers : jetStream;
+        var keptOut = BorrowsJetStream ? PeerFence.OfJetStreamClusterButAnswers : jetStream;
         return new PeerFence([.. keptIn, .. NeverSent, .. PeerFence.OfChannels(streaming)], [.. keptOut, .. NeverSent]);
     }
 }
