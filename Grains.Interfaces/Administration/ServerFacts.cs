@@ -20,7 +20,11 @@ public sealed record ServerFacts([property: Id(0)] string[] Tags, [property: Id(
 /// <param name="Advice">The next step for an operator.</param>
 /// <param name="Outbox">The stream whose messages wait because of it; null for none.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.ServerTrouble")]
-public sealed record ServerTrouble([property: Id(0)] string Problem, [property: Id(1)] string Advice, [property: Id(2)] string? Outbox = null);
+public sealed record ServerTrouble([property: Id(0)] string Problem, [property: Id(1)] string Advice, [property: Id(2)] string? Outbox = null)
+{
+    /// <summary>The stream whose page shows more; null for none.</summary>
+    [Id(3)] public string? Stream { get; init; }
+}
 
 /// <summary>Finds the troubles of the server in this process, without a call to another.</summary>
 public interface IServerTroubles

@@ -21,6 +21,12 @@ public readonly record struct ChannelKey(string Account, string Name)
     /// <summary>Whether the text is a plain name, without a slash. With a slash, a client could reach into another account.</summary>
     public static bool IsName(string name) => !name.Contains(Separator, StringComparison.Ordinal);
 
+    /// <summary>A sentence, with a space before it, that names the keys that a name without its account may stand for; empty if there is no need.</summary>
+    public static string Suggest(string name, IEnumerable<string> keys) =>
+        keys.Where(key => Parse(key).Name == name).Order(StringComparer.Ordinal).ToList() is [_, ..] meant && !meant.Contains(name)
+            ? $" Did you mean {string.Join(" or ", meant.Take(3))}?"
+            : "";
+
     /// <summary>Whether a pattern matches a channel; both include their account.</summary>
     public static bool Matches(string pattern, string channel) =>
         (Parse(pattern), Parse(channel)) is var (wanted, key) && wanted.Account == key.Account && Wildcards.Covers(wanted.Name, key.Name);

@@ -16,7 +16,8 @@ internal static class BucketAnswers
     public static AdminResult Changed(StreamSettings stream, string key, bool isDeletion, ulong? revision) => new()
     {
         Outcome = AdminOutcome.Done,
-        Message = isDeletion ? $"Key {key} is deleted. Earlier values stay as long as its bucket keeps them."
+        Message = isDeletion
+            ? $"{(revision is null ? $"This would delete key {key}" : $"Key {key} is deleted")}. Earlier values stay as long as its bucket keeps them."
             : revision is null ? $"Key {key} gets this value."
             : $"Key {key} has revision {revision}.",
         Effect = new ChannelEffect { Channel = stream.Channel, LastSeq = revision },

@@ -114,7 +114,7 @@ public sealed partial class ChannelAdministration(
             }
         }
 
-        return ChannelAnswers.Purged(effect);
+        return ChannelAnswers.Purged(effect, dryRun);
     });
 
     public Task<AdminResult> PublishAsync(string channel, ReadOnlyMemory<byte> payload, bool dryRun) => DecideAsync(channel, async () =>
@@ -153,7 +153,7 @@ public sealed partial class ChannelAdministration(
             LogMessageDeleted(sequence, channel);
         }
 
-        return ChannelAnswers.MessageDeleted(channel, sequence, change);
+        return ChannelAnswers.MessageDeleted(channel, sequence, change, dryRun);
     });
 
     public Task<AdminResult> DeleteAsync(string channel, bool force, bool dryRun) => DecideAsync(channel, async () =>
@@ -176,7 +176,7 @@ public sealed partial class ChannelAdministration(
                 await ChannelDeletion.DeleteAsync(host, grains, new ChannelName(channel), group);
             }
 
-            return ChannelAnswers.DeletedUnseen(channel, force);
+            return ChannelAnswers.DeletedUnseen(channel, force, dryRun);
         }
 
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
@@ -188,7 +188,7 @@ public sealed partial class ChannelAdministration(
             await host.Metadata.PassBarrierAsync();
         }
 
-        return ChannelAnswers.Deleted(channel, change);
+        return ChannelAnswers.Deleted(channel, change, dryRun);
     });
 
     public Task<AdminResult> DeleteDurableAsync(string channel, DurableKey durable, bool force, bool dryRun) => DecideAsync(channel, async () =>
@@ -204,7 +204,7 @@ public sealed partial class ChannelAdministration(
             LogDurableDeleted(change.Durables[0], channel);
         }
 
-        return ChannelAnswers.DurableDeleted(channel, durable, change);
+        return ChannelAnswers.DurableDeleted(channel, durable, change, dryRun);
     });
 
     public Task<AdminResult> MoveDurableAsync(string channel, DurableKey durable, DurablePosition position, bool dryRun) => DecideAsync(channel, async () =>

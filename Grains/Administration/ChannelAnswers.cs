@@ -21,11 +21,11 @@ internal static class ChannelAnswers
     public static AdminResult Unchanged(string channel, string message) =>
         new() { Outcome = AdminOutcome.Unchanged, Message = message, Effect = new ChannelEffect { Channel = channel } };
 
-    public static AdminResult Purged(ChannelEffect effect) => new()
+    public static AdminResult Purged(ChannelEffect effect, bool dryRun) => new()
     {
         Outcome = AdminOutcome.Done,
-        Message =
-            $"{Count(effect.Messages, "message")} of channel {effect.Channel} {(effect.Messages == 1 ? "goes" : "go")}; it begins with {effect.FirstSeq}.",
+        Message = $"{Count(effect.Messages, "message")} of channel {effect.Channel} {(dryRun || effect.Messages == 1 ? Goes(dryRun) : "go")}; "
+            + $"it {(dryRun ? "would begin" : "begins")} with {effect.FirstSeq}.",
         Effect = effect,
     };
 
@@ -41,12 +41,12 @@ internal static class ChannelAnswers
     public static AdminResult NotPublished(string channel, string error) =>
         new() { Outcome = AdminOutcome.Refused, Message = $"Channel {channel} does not take the message: {error}." };
 
-    public static AdminResult MessageDeleted(string channel, ulong sequence, ChannelChange change) => change.Outcome switch
+    public static AdminResult MessageDeleted(string channel, ulong sequence, ChannelChange change, bool dryRun) => change.Outcome switch
     {
         ChannelChangeOutcome.Done => new AdminResult
         {
             Outcome = AdminOutcome.Done,
-            Message = $"Message {sequence} of channel {channel} goes; nobody is sent it from here on.",
+            Message = $"Message {sequence} of channel {channel} {Goes(dryRun)}; nobody is sent it from then on.",
             Effect = new ChannelEffect { Channel = channel, Messages = 1, FirstSeq = change.FirstSequence, LastSeq = change.LastSequence },
         },
         ChannelChangeOutcome.TooMany => new AdminResult
@@ -58,7 +58,7 @@ internal static class ChannelAnswers
         _ => Unchanged(channel, $"Channel {channel} has no message {sequence}."),
     };
 
-    public static AdminResult Deleted(string channel, ChannelChange change)
+    public static AdminResult Deleted(string channel, ChannelChange change, bool dryRun = false)
     {
         var effect = new ChannelEffect
         {
@@ -73,7 +73,7 @@ internal static class ChannelAnswers
             ChannelChangeOutcome.Done => new AdminResult
             {
                 Outcome = AdminOutcome.Done,
-                Message = $"Channel {channel} goes, with {Count(effect.Messages, "message")} and {Count((ulong)change.Durables.Count, "durable")}.",
+                Message = $"Channel {channel} {Goes(dryRun)}, with {Count(effect.Messages, "message")} and {Count((ulong)change.Durables.Count, "durable")}.",
                 Effect = effect,
                 Warnings = Warnings(change),
             },
@@ -82,11 +82,11 @@ internal static class ChannelAnswers
     }
 
     /// <summary>The messages and subscribers of a channel without a leader are unknown, so only force deletes it.</summary>
-    public static AdminResult DeletedUnseen(string channel, bool force) => force
+    public static AdminResult DeletedUnseen(string channel, bool force, bool dryRun) => force
         ? new AdminResult
         {
             Outcome = AdminOutcome.Done,
-            Message = $"Channel {channel} goes.",
+            Message = $"Channel {channel} {Goes(dryRun)}.",
             Effect = new ChannelEffect { Channel = channel },
             Warnings = [$"Channel {channel} does not answer. All its messages and durables are lost, also if its servers come back."],
         }
@@ -123,13 +123,13 @@ internal static class ChannelAnswers
         };
     }
 
-    public static AdminResult DurableDeleted(string channel, DurableKey durable, ChannelChange change) => change.Outcome switch
+    public static AdminResult DurableDeleted(string channel, DurableKey durable, ChannelChange change, bool dryRun = false) => change.Outcome switch
     {
         ChannelChangeOutcome.InUse => InUse($"Durable {change.Durables[0]}", change),
         ChannelChangeOutcome.Done => new AdminResult
         {
             Outcome = AdminOutcome.Done,
-            Message = $"Durable {change.Durables[0]} goes from channel {channel}, with its position.",
+            Message = $"Durable {change.Durables[0]} {Goes(dryRun)} from channel {channel}, with its position.",
             Effect = new ChannelEffect
             {
                 Channel = channel,
@@ -168,6 +168,8 @@ internal static class ChannelAnswers
         ? []
         : [$"{Count((ulong)change.Receivers.Count, "subscription")} of clients end, and the clients are not told, since the protocol has no word for that: "
             + "they receive nothing more until they subscribe anew."];
+
+    private static string Goes(bool dryRun) => dryRun ? "would go" : "goes";
 
     private static string Count(ulong count, string thing) => count == 1 ? $"1 {thing}" : $"{count} {thing}s";
 }

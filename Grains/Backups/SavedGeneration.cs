@@ -48,7 +48,8 @@ public sealed class SavedGeneration
             && (key is null || key == channel.Stream || key == channel.Name));
         return selected.Content.Channels.Count > 0 || (account, stream) is (null, null)
             ? selected
-            : throw new IOException($"Backup {Name} has {(key is null ? $"nothing of account {account}" : $"no stream {key}")}.");
+            : throw new IOException(
+                key is null ? $"Backup {Name} has nothing of account {account}." : $"Backup {Name} has no stream {key}.{ChannelKey.Suggest(key, Streams)}");
     }
 
     /// <summary>Reads everything as a restore does, and returns a sentence about each piece or stream that is damaged.</summary>

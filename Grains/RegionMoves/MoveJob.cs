@@ -142,7 +142,7 @@ internal sealed partial class MoveJob(ChannelReplica channel, StreamSettings str
         return answer.IsOpen && await services.Old.LeaveAsync(stream);
     }
 
-    [LoggerMessage(2460, LogLevel.Warning, "The move of stream {Stream} {Direction} cluster {Cluster} stands, retrying: {Trouble}")]
+    [LoggerMessage(2460, LogLevel.Warning, "The move of stream {Stream} {Direction} cluster {Cluster} is stuck, retrying: {Trouble}")]
     private static partial void LogTrouble(ILogger logger, string stream, string direction, string cluster, string trouble);
 
     [LoggerMessage(2461, LogLevel.Information, "Stream {Stream} has moved here from cluster {Cluster}")]

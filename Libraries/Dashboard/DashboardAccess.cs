@@ -24,7 +24,7 @@ internal sealed class DashboardAccess(CurrentSettings settings)
             || path.StartsWithSegments(BayouPage.Rates, StringComparison.OrdinalIgnoreCase);
         if (context.Features.Get<DashboardConnection>() is null)
         {
-            await (isPage ? Refuse(context, StatusCodes.Status404NotFound) : next(context));
+            await (isPage ? Refuse(context, StatusCodes.Status404NotFound, "This page is only on the port of the dashboard.") : next(context));
             return;
         }
 
@@ -35,11 +35,15 @@ internal sealed class DashboardAccess(CurrentSettings settings)
         if (needsLogin && !credentials.IsViewerIn(authorization) && !credentials.AreIn(authorization))
         {
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"Bayou\", charset=\"UTF-8\"";
-            await Refuse(context, StatusCodes.Status401Unauthorized);
+            await Refuse(
+                context,
+                StatusCodes.Status401Unauthorized,
+                "This page needs the login of an administrator or of the dashboard_viewer. Use a user of the system account, or one who belongs to no "
+                    + "account. A user with permissions is no administrator.");
         }
         else if (!needsLogin && !LocalName.Is(context.Request.Host.Host))
         {
-            await Refuse(context, StatusCodes.Status403Forbidden);
+            await Refuse(context, StatusCodes.Status403Forbidden, "This server has no users, so its page opens only as localhost or 127.0.0.1.");
         }
         else if (isPage || Array.Exists(Data, part => path.StartsWithSegments(part, StringComparison.Ordinal)))
         {
@@ -55,9 +59,10 @@ internal sealed class DashboardAccess(CurrentSettings settings)
         }
     }
 
-    private static Task Refuse(HttpContext context, int statusCode)
+    private static Task Refuse(HttpContext context, int statusCode, string reason)
     {
         context.Response.StatusCode = statusCode;
-        return Task.CompletedTask;
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        return context.Response.WriteAsync(reason + "\n", context.RequestAborted);
     }
 }

@@ -30,7 +30,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         CustomParser = OptionValues.Timeout,
         Recursive = true,
     };
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask first at a terminal" };
+
+    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask first at a terminal" };
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Show what would be done, and change nothing" };
 
@@ -103,28 +104,40 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         return command;
     }
 
-    /// <summary>Like <see cref="Act"/>, for an action that deletes data. At a terminal it shows the dry run, and asks before it goes on.</summary>
-    public Command Delete<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body)
+    /// <summary>
+    /// Like <see cref="Act"/>, for an action that deletes data. At a terminal it shows the dry run, and asks before it goes on. With
+    /// <paramref name="asksOnlyIfWarned"/>, it goes on at once if the dry run has no warning.
+    /// </summary>
+    public Command Delete<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body, bool asksOnlyIfWarned = false)
         where TBody : ActionBody
     {
         command.Options.Add(DryRun);
-        command.Options.Add(_yes);
+        command.Options.Add(Yes);
         command.SetAction(async (parse, cancellation) =>
         {
             var request = body(parse);
-            if (outside.ReadTypedLine is { } readLine && !parse.GetValue(_yes) && !parse.GetValue(DryRun))
-            {
-                var exitCode = await RunAsync(parse, "Failed", async client =>
-                    await ConfirmAsync(await client.AskAsync(action, request with { DryRun = true }, cancellation), readLine, cancellation));
-                if (exitCode != AdminExitCode.Done)
-                {
-                    return exitCode;
-                }
-            }
-
-            return await ActAsync(parse, action, request, cancellation);
+            var exitCode = await ConfirmAsync(parse, action, request, asksOnlyIfWarned, cancellation);
+            return exitCode == AdminExitCode.Done ? await ActAsync(parse, action, request, cancellation) : exitCode;
         });
         return command;
+    }
+
+    /// <summary>At a terminal, shows the dry run of an action and asks. Returns <see cref="AdminExitCode.Done"/> if the action is to run.</summary>
+    public async Task<int> ConfirmAsync<TBody>(ParseResult parse, Operation<TBody> action, TBody body, bool asksOnlyIfWarned, CancellationToken cancellation)
+        where TBody : ActionBody
+    {
+        if (outside.ReadTypedLine is not { } readLine || parse.GetValue(Yes) || parse.GetValue(DryRun))
+        {
+            return AdminExitCode.Done;
+        }
+
+        return await RunAsync(parse, "Failed", async client =>
+        {
+            var dryRun = await client.AskAsync(action, body with { DryRun = true }, cancellation);
+            return !dryRun.IsSuccess ? throw new ErrorAnswerException(dryRun)
+                : asksOnlyIfWarned && dryRun.Content.GetProperty("warnings").GetArrayLength() == 0 ? AdminExitCode.Done
+                : await AskUserAsync(dryRun, readLine, cancellation);
+        });
     }
 
     /// <summary>Runs an action, or its dry run if the command line asks for that, and prints the answer.</summary>
@@ -196,14 +209,9 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         }
     }
 
-    private async Task<int> ConfirmAsync(AdminAnswer dryRun, Func<CancellationToken, Task<string?>> readLine, CancellationToken cancellation)
+    private async Task<int> AskUserAsync(AdminAnswer dryRun, Func<CancellationToken, Task<string?>> readLine, CancellationToken cancellation)
     {
-        if (!dryRun.IsSuccess)
-        {
-            throw new ErrorAnswerException(dryRun);
-        }
-
-        await errors.WriteAsync($"{AdminTables.Action(dryRun.Content)}Do it? [y/N] ");
+        await errors.WriteAsync($"{AdminTables.Effect(dryRun.Content)}Do it? [y/N] ");
         if ((await readLine(cancellation))?.Trim().ToUpperInvariant() is "Y" or "YES")
         {
             return AdminExitCode.Done;

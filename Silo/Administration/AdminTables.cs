@@ -126,10 +126,12 @@ internal static class AdminTables
     }
 
     /// <summary>The answer to an action.</summary>
-    public static string Action(JsonElement answer)
+    public static string Action(JsonElement answer) => (answer.GetProperty("dry_run").GetBoolean() ? "Dry run, nothing is changed. " : "") + Effect(answer);
+
+    /// <summary>The effect that an action has, or would have.</summary>
+    public static string Effect(JsonElement answer)
     {
-        var text = new StringBuilder(answer.GetProperty("dry_run").GetBoolean() ? "Dry run, nothing is changed. " : "").Append(Text(answer, "message"))
-            .Append('\n');
+        var text = new StringBuilder(Text(answer, "message")).Append('\n');
         foreach (var warning in answer.GetProperty("warnings").EnumerateArray())
         {
             text.Append("Warning: ").Append(TextOf(warning)).Append('\n');

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Silo.Commands;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Administration;
@@ -47,7 +48,7 @@ internal sealed class ClientPortConnection : IAdminConnection
         {
             throw exception.GetBaseException() is NatsServerException { IsAuthError: true } refused
                 ? new HttpRequestException($"The login was refused: {refused.Error}", inner: null, HttpStatusCode.Unauthorized)
-                : new HttpRequestException(HttpRequestError.ConnectionError, exception.GetBaseException().Message);
+                : new HttpRequestException(HttpRequestError.ConnectionError, NatsLogin.Explain(exception));
         }
 
         var first = await AskAsync(operation.Subject, Encoding.UTF8.GetBytes(request), cancellation);

@@ -125,10 +125,13 @@ internal sealed class ConsumerCommand(AdminConsole console)
         command.Arguments.Add(sequences);
         command.Options.Add(all);
         command.Options.Add(console.DryRun);
-        command.SetAction((parse, cancellation) => console.PrintAsync(parse, client => SettleAsync(client, parse, cancellation), AdminTables.Action));
-        return command;
+        var deletes = action == Operations.DropDeadLetters;
+        if (deletes)
+        {
+            command.Options.Add(console.Yes);
+        }
 
-        async Task<AdminAnswer> SettleAsync(AdminClient client, ParseResult parse, CancellationToken cancellation)
+        command.SetAction(async (parse, cancellation) =>
         {
             var request = new DeadLettersRequest
             {
@@ -138,7 +141,15 @@ internal sealed class ConsumerCommand(AdminConsole console)
                 All = parse.GetValue(all),
                 DryRun = parse.GetValue(console.DryRun),
             };
+            var exitCode = deletes ? await console.ConfirmAsync(parse, action, request, asksOnlyIfWarned: false, cancellation) : AdminExitCode.Done;
+            return exitCode == AdminExitCode.Done
+                ? await console.PrintAsync(parse, client => SettleAsync(client, request, cancellation), AdminTables.Action)
+                : exitCode;
+        });
+        return command;
 
+        async Task<AdminAnswer> SettleAsync(AdminClient client, DeadLettersRequest request, CancellationToken cancellation)
+        {
             // The server works on all letters for some seconds at a time. Those that fail again meanwhile are left out.
             var first = new DeadLettersQuery { Stream = request.Stream, Consumer = request.Consumer, Limit = 1 };
             if (request.All && await client.AskAsync(Operations.ListDeadLetters, first, cancellation) is { IsSuccess: true } list)

@@ -43,7 +43,8 @@ internal sealed class StreamCommand(AdminConsole console)
             messages.Search("messages"),
             messages.Resend(),
             console.Act(_config.AddTo(Define("add", "create", "Create a stream")), Operations.CreateStream, Configured),
-            console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateStream, Configured),
+            console.Delete(
+                _config.AddTo(Define("edit", "update", "Change the settings that are named")), Operations.UpdateStream, Configured, asksOnlyIfWarned: true),
             Purge(),
             console.Delete(
                 Define("delete", "rm", "Delete a stream with its messages and consumers"),

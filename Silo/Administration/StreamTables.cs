@@ -58,19 +58,19 @@ internal static class StreamTables
             : [];
         foreach (var origin in origins)
         {
-            var trouble = origin.TryGetProperty("error", out var error) ? $", stands: {Text(error, "description")}" : "";
+            var trouble = origin.TryGetProperty("error", out var error) ? $", stuck: {Text(error, "description")}" : "";
             table.Add("Copies from", $"{Text(origin, "name")}, {Text(origin, "lag")} behind{trouble}");
         }
 
         if (info.TryGetProperty("move", out var move) && move.TryGetProperty("problem", out _))
         {
-            table.Add("Stands", $"move: {Text(move, "problem")}");
+            table.Add("Stuck", $"move: {Text(move, "problem")}");
         }
 
         List<JsonElement> jobs = info.TryGetProperty("standing_jobs", out var standing) ? [.. standing.EnumerateArray()] : [];
         foreach (var job in jobs)
         {
-            table.Add("Stands", $"{Text(job, "kind")}: {Text(job, "reason")}");
+            table.Add("Stuck", $"{Text(job, "kind")}: {Text(job, "reason")}");
         }
 
         return $"{table}\n{Settings(info)}";
@@ -112,8 +112,7 @@ internal static class StreamTables
         if (info.TryGetProperty("dead_letters", out _))
         {
             var names = $"{Text(page, "stream")} {Text(page, "consumer")}";
-            text.Append("To see its dead letters: bayou consumer dead-letters ").Append(names)
-                .Append("\nTo send them again: bayou consumer resend ").Append(names).Append(" --all\n\n");
+            text.Append("To see its dead letters: bayou consumer dead-letters ").Append(names).Append("\n\n");
         }
 
         return text.Append(Settings(info)).ToString();
@@ -126,7 +125,7 @@ internal static class StreamTables
     public static string DeadLetters(JsonElement page) => string.Concat(page.GetProperty("messages").EnumerateArray().Select(Message))
         + (page.TryGetProperty("next", out var next) ? $"There may be more: --from {next}\n"
             : page.GetProperty("messages").GetArrayLength() == 0 ? $"It has no dead letters in {Text(page, "stored_in")}.\n"
-            : $"To send one again: bayou consumer resend {Text(page, "stream")} {Text(page, "consumer")} SEQUENCE\n");
+            : $"To send one again: bayou consumer resend {Text(page, "stream")} {Text(page, "consumer")} SEQUENCE, or --all\n");
 
     private static string Message(JsonElement message)
     {

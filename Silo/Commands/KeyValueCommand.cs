@@ -114,11 +114,24 @@ internal sealed class KeyValueCommand
 
     private async Task<int> DeleteAsync(ParseResult parse, NatsKVContext buckets, CancellationToken cancellation)
     {
-        var store = await buckets.GetStoreAsync(parse.GetValue(_bucket)!, cancellation);
-        await store.DeleteAsync(parse.GetValue(_key)!, cancellationToken: cancellation);
-        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(parse.GetValue(_key)!)}");
+        var (bucket, key) = (parse.GetValue(_bucket)!, parse.GetValue(_key)!);
+        var store = await buckets.GetStoreAsync(bucket, cancellation);
+        if (NatsKVStore.IsValidKey(key).Success && await LacksKeyAsync(buckets, bucket, key, cancellation))
+        {
+            // No failure: scripts delete keys without looking first.
+            await _console.Output.WriteLineAsync(PayloadText.Escape($"There is no key {key} in bucket {bucket}, so nothing was deleted."));
+            return AdminExitCode.Done;
+        }
+
+        await store.DeleteAsync(key, cancellationToken: cancellation);
+        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(key)}");
         return AdminExitCode.Done;
     }
+
+    /// <summary>Asks for the stream's info, since a user who may delete a key need not have the right to read it. A copy may not have the key yet.</summary>
+    private static async Task<bool> LacksKeyAsync(NatsKVContext buckets, string bucket, string key, CancellationToken cancellation) =>
+        (await buckets.JetStreamContext.GetStreamAsync($"KV_{bucket}", new() { SubjectsFilter = $"$KV.{bucket}.{key}" }, cancellation)).Info
+            is { Config: { Mirror: null, Sources: null or { Count: 0 } }, State.Subjects: null or { Count: 0 } };
 
     private async Task<int> ShowHistoryAsync(ParseResult parse, NatsKVContext buckets, CancellationToken cancellation)
     {

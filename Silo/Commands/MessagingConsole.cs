@@ -97,7 +97,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         }
         catch (NatsException exception)
         {
-            var reason = exception.InnerException is null ? "" : $": {exception.GetBaseException().Message}";
+            var reason = exception.InnerException is null ? "" : $": {NatsLogin.Explain(exception)}";
             return await FailAsync($"No connection to {options.Url}{reason}", AdminExitCode.Unavailable);
         }
 

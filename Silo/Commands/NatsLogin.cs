@@ -81,6 +81,15 @@ internal sealed class NatsLogin
         };
     }
 
+    /// <summary>Why a connection failed. .NET names an unknown authority only by the state of the certificate's chain.</summary>
+    public static string Explain(Exception failure) => failure.GetBaseException() switch
+    {
+        AuthenticationException { Message: var text } when text.Contains(nameof(X509ChainStatusFlags.PartialChain), StringComparison.Ordinal)
+            || text.Contains(nameof(X509ChainStatusFlags.UntrustedRoot), StringComparison.Ordinal) =>
+            "the server's certificate is signed by an authority that this machine does not know. Name that authority's file with --tlscacert",
+        var cause => cause.Message,
+    };
+
     private static string? Variable(string name) => NatsContext.Given(Environment.GetEnvironmentVariable(name));
 
     /// <summary>With a file of authorities the client library judges certificates itself, and gives no reason for a refusal. Its verdict stays.</summary>

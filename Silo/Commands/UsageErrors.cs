@@ -14,10 +14,13 @@ internal static class UsageErrors
         var stray = parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash)
             .FirstOrDefault(static token =>
                 token.Type == TokenType.Argument && token.Value is ['-', var next, ..] && (next == '-' || char.IsAsciiLetter(next)));
-        if (stray is not null)
+
+        // After an unknown command, no option is known.
+        var lacksCommand = parsed.CommandResult.Command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..];
+        if (stray is not null && !lacksCommand)
         {
             var meant = Spelling.Nearest(stray.Value, OptionsOf(parsed.CommandResult.Command).Select(static option => option.Name));
-            var hint = meant is null ? ". Text that begins like one comes last, behind --" : Spelling.Hint(meant);
+            var hint = meant is null ? $". If it is a name or a message, end the line with: -- {stray.Value}" : Spelling.Hint(meant);
             errors.WriteLine($"There is no option '{stray.Value}'{hint}");
             return true;
         }
@@ -39,6 +42,12 @@ internal static class UsageErrors
         {
             var meant = Spelling.Nearest(word, command.Subcommands.Select(static known => known.Name));
             var hint = meant is null ? $". It has {string.Join(", ", command.Subcommands.Select(static known => known.Name))}." : Spelling.Hint(meant);
+            hint += (command.Name, word) switch
+            {
+                (KeyValueCommand.Name, "edit" or "update") => " A bucket's settings are those of its stream: bayou stream edit KV_NAME",
+                (ObjectCommand.Name, "edit" or "update") => " A store's settings are those of its stream: bayou stream edit OBJ_NAME",
+                _ => "",
+            };
             errors.WriteLine($"'{command.Name}' has no command '{word}'{hint}");
             return;
         }

@@ -124,7 +124,7 @@ internal sealed partial class Outboxes(
     [LoggerMessage(3260, LogLevel.Information, "Messages on {Subjects} in account {Account} are stored in {Stream} and forwarded to {Remote}")]
     private static partial void LogOpened(ILogger logger, IReadOnlyList<string> subjects, string account, string stream, LeafRemote remote);
 
-    [LoggerMessage(3261, LogLevel.Warning, "Forwarding to {Remote} stands, retrying: {Problem}")]
+    [LoggerMessage(3261, LogLevel.Warning, "Forwarding to {Remote} is stuck, retrying: {Problem}")]
     private static partial void LogProblem(ILogger logger, LeafRemote remote, string problem);
 
     [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} in account {Account} is no longer forwarded, and keeps its messages until forward is back")]

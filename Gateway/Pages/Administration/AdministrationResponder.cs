@@ -2,6 +2,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
 using Microsoft.AspNetCore.Http;
@@ -61,7 +62,7 @@ internal sealed partial class AdministrationResponder(
         }
         catch (AdminRefusedException refusal)
         {
-            return Answer.Failure(StatusOf(refusal.Result.Outcome), refusal.Message, refusal.Result.Allowed);
+            return Answer.Failure(StatusOf(refusal.Result.Outcome), await SuggestAsync(admitted, refusal.Result), refusal.Result.Allowed);
         }
         catch (Exception exception) when (IsOutOfReach(exception))
         {
@@ -101,12 +102,31 @@ internal sealed partial class AdministrationResponder(
         }
         catch (AdminRefusedException refusal)
         {
-            return refusal.Result;
+            return refusal.Result with { Message = await SuggestAsync(admitted, refusal.Result) };
         }
         catch (Exception exception) when (IsOutOfReach(exception))
         {
             return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"The result is unknown: {exception.Message}" };
         }
+    }
+
+    /// <summary>The text of a refusal, with the streams that may be meant by a name that lacks its account. Only administrators may know of those.</summary>
+    private async Task<string> SuggestAsync(AdmittedRequest admitted, AdminResult refusal)
+    {
+        var name = admitted.Request switch
+        {
+            StreamRequest request => request.Stream,
+            ResendRequest request => request.Stream,
+            StreamQuery query => query.Stream,
+            ConsumerQuery query => query.Stream,
+            DeadLettersQuery query => query.Stream,
+            MessagesQuery query => query.Stream,
+            _ => null,
+        };
+        return admitted.IsAdministrator && refusal.Outcome is AdminOutcome.NotFound or AdminOutcome.Refused && name is not null && ChannelKey.IsName(name)
+            && await services.GetRequiredService<IChannelAdministration>().TryCountAsync(time) is { } census
+                ? refusal.Message + ChannelKey.Suggest(name, census.Channels.Select(static channel => channel.Stream))
+                : refusal.Message;
     }
 
     /// <summary>

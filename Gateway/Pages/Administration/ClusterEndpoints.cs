@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for the cluster and its groups.</summary>
 internal sealed class ClusterEndpoints(
-    IClusterAdministration administration, IChannelAdministration channels, CurrentSettings settings, TimeProvider time,
+    IClusterAdministration administration, IChannelAdministration channels, IMessageAdministration messages, CurrentSettings settings, TimeProvider time,
     IStreamAdministration? jetStream = null)
 {
     public Task<AdminResult> TransferAsync(ActionRequest request) =>
@@ -24,9 +24,10 @@ internal sealed class ClusterEndpoints(
     public async Task<ClusterReport> ReadClusterAsync(ClusterQuery query)
     {
         // Both ask all servers at once, so one that is silent is waited for once.
-        var counting = TryCountAsync();
+        var counting = channels.TryCountAsync(time);
         var cluster = await administration.DescribeAsync(withDisks: query.Disk);
         var census = await counting ?? new Census([], [cluster.NodeId]);
+        var oldest = await ReadOldestAsync(census);
         return new ClusterReport
         {
             NodeId = cluster.NodeId,
@@ -39,7 +40,7 @@ internal sealed class ClusterEndpoints(
             Troubles =
             [
                 .. Troubles.OfCluster(cluster, census), .. Troubles.OfServers(cluster, census), .. Troubles.OfRegions(jetStream?.ListHomes() ?? []),
-                .. Troubles.OfReaders(census), .. Troubles.OfLetters(census),
+                .. Troubles.OfReaders(census), .. Troubles.OfMissingLetterStreams(census), .. Troubles.OfLetters(census, oldest),
                 .. Troubles.OfBackups(cluster, settings.Options.MaxBackupAge, time.GetUtcNow()),
             ],
             BackedUpAt = cluster.BackedUpAt,
@@ -64,16 +65,25 @@ internal sealed class ClusterEndpoints(
         };
     }
 
-    /// <summary>Null if this server's own count is late. The page of the cluster is needed most when streams do not answer.</summary>
-    private async Task<Census?> TryCountAsync()
+    /// <summary>The oldest message of each stream for letters that is listed, by the stream's name. One that does not answer at once is left out.</summary>
+    private async Task<Dictionary<string, ShownMessage>> ReadOldestAsync(Census census)
     {
-        try
+        var boxes = Troubles.FindLetterBoxes(census).Take(Troubles.MaxLetterBoxes).Where(static box => box is { IsStream: true, Count.HasQuorum: true });
+        var found = await Task.WhenAll(boxes.Select(async box => (box.Name, Page: await TryReadAsync(box.Channel))));
+        return found.Where(static one => one.Page is { Messages: [_, ..] })
+            .ToDictionary(static one => one.Name, static one => one.Page!.Messages[0], StringComparer.Ordinal);
+
+        async Task<MessagePage?> TryReadAsync(string channel)
         {
-            return await channels.CountAsync().WaitAsync(1.5 * CallTimes.Of(time).StepTimeout, time);
-        }
-        catch (Exception exception) when (exception is TimeoutException || AdministrationResponder.IsOutOfReach(exception))
-        {
-            return null;
+            try
+            {
+                return await messages.ReadAsync(channel, new MessageSelection { From = 0, Limit = 1, MaxPayloadBytes = ContentsQuery.MaxShownBytes })
+                    .WaitAsync(CallTimes.Of(time).StepTimeout / 2, time);
+            }
+            catch (Exception exception) when (exception is TimeoutException || AdministrationResponder.IsOutOfReach(exception))
+            {
+                return null;
+            }
         }
     }
 

@@ -19,7 +19,9 @@ internal sealed class ConsumerEndpoints(
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
         var key = ChannelKey.Parse(stream);
         var readers = await clients.ListAsync(new ReaderQuestion(key.Account, $"{key.Name}.{name}", (string?)info["config"]!["deliver_subject"]));
-        var channel = (await channels.CountAsync()).Channels.FirstOrDefault(one => one.Stream == stream);
+        var all = (await channels.CountAsync()).Channels;
+        var channel = all.FirstOrDefault(one => one.Stream == stream);
+        var letters = (string?)info["dead_letters"]?["stream"] is { } box ? key.Beside(box).ToString() : null;
         var position = channel?.Readers.FirstOrDefault(reader => reader.IsConsumer && reader.Name == name);
         var oldest = position is null ? null : await FindOldestAsync(channel!.Channel, position);
         return new ConsumerReport
@@ -27,7 +29,7 @@ internal sealed class ConsumerEndpoints(
             Stream = stream,
             Consumer = name,
             State = position is null ? null : ConsumerOverview.Of(channel!, position).State,
-            Findings = [.. ConsumerFindings.Of(info, readers, position?.Idle ?? default)],
+            Findings = [.. ConsumerFindings.Of(info, readers, position?.Idle ?? default, all.FirstOrDefault(one => one.Stream == letters))],
             Oldest = oldest is null ? null : MessageReport.Of(oldest),
             Readers = [.. readers.Connections.Where(reader => query.Shows(reader.Account)).OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],
             Info = info,
@@ -52,7 +54,7 @@ internal sealed class ConsumerEndpoints(
         var (stream, name) = (request.Stream, request.Consumer);
         var config = ConfigChanges.Apply(new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit" }, request.Config);
         await (request.DryRun ? jetStream.RequestAsync("STREAM.INFO", stream) : PutAsync(stream, name, config, "create"));
-        return ConfigChanges.Done($"Consumer {name} of {stream} is created.");
+        return ConfigChanges.Done(request.DryRun ? $"This would create consumer {name} of {stream}." : $"Consumer {name} of {stream} is created.");
     }
 
     public async Task<AdminResult> UpdateAsync(ConsumerConfigRequest request)
@@ -104,7 +106,8 @@ internal sealed class ConsumerEndpoints(
         }
 
         var left = ConfigChanges.Count((long)info["num_pending"]! + (long)info["num_ack_pending"]!, "message");
-        return ConfigChanges.Done($"Consumer {name} of {stream} is deleted with its position, {left} before the end.");
+        var effect = request.DryRun ? $"This would delete consumer {name} of {stream}" : $"Consumer {name} of {stream} is deleted";
+        return ConfigChanges.Done($"{effect} with its position, {left} before the end.");
     }
 }
 

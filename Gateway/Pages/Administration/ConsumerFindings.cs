@@ -10,7 +10,8 @@ internal static class ConsumerFindings
     /// <param name="info">JetStream's description of the consumer.</param>
     /// <param name="readers">The clients that read it.</param>
     /// <param name="idle">For how long it has had work and finished no message.</param>
-    public static IEnumerable<string> Of(JsonObject info, ClientCensus readers, TimeSpan idle)
+    /// <param name="letterStream">The stream for its dead letters; null if there is none.</param>
+    public static IEnumerable<string> Of(JsonObject info, ClientCensus readers, TimeSpan idle, CountedChannel? letterStream = null)
     {
         var (lag, pending, redelivered) = ((long)info["num_pending"]!, (long)info["num_ack_pending"]!, (long)info["num_redelivered"]!);
         var config = info["config"]!;
@@ -56,7 +57,7 @@ internal static class ConsumerFindings
 
         if (info["dead_letters"] is { } letters && letters["error"] is { } error)
         {
-            yield return $"Stream {letters["stream"]} does not take its dead letters: {error}.";
+            yield return $"Stream {letters["stream"]} does not take its dead letters: {error}. {AdviseOn($"{error}", letterStream)}";
         }
 
         if ((long?)info["dead_letters"]?["num_skipped"] is > 0 and var skipped)
@@ -79,6 +80,22 @@ internal static class ConsumerFindings
         {
             yield return config["deliver_subject"] is { } subject ? $"No client subscribes to {subject}." : "No connected client has asked it for messages.";
         }
+    }
+
+    private static string AdviseOn(string refusal, CountedChannel? stream)
+    {
+        const string OrOther = "or give the consumer another with --dead-letters.";
+        var limit = refusal switch
+        {
+            "maximum messages exceeded" => "max_msgs",
+            "maximum bytes exceeded" => "max_bytes",
+            "maximum messages per subject exceeded" => "max_msgs_per_subject",
+            "message size exceeds maximum allowed" => "max_msg_size",
+            _ => null,
+        };
+        return stream is null ? $"Create that stream, {OrOther}"
+            : limit is null || stream.ReadConfig()?[limit] is not { } value ? $"Change that stream, {OrOther}"
+            : $"Raise {limit} of {stream.Stream} (now {value}){(limit == "max_msg_size" ? "" : ", or remove messages there")}.";
     }
 
     private static string Messages(long count) => ConfigChanges.Count(count, "message");

@@ -83,7 +83,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         }
 
         var (what, who) = (ConfigChanges.Count(count, "dead letter"), $"consumer {consumer} of {stream}");
-        var effect = isDropped ? $"{(request.DryRun ? "Drops" : "Dropped")} {what} of {who}."
+        var effect = isDropped ? $"{(request.DryRun ? "This would drop" : "Dropped")} {what} of {who}."
             : $"{(request.DryRun ? "Sends" : "Sent")} {what} again to {who}, and to no other.";
         return count == 0
             ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Consumer {consumer} of {stream} has no dead letters." }

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Lists this server's remotes without a connection, its regions out of reach, its jobs that stand, and its disk if that is full.</summary>
+/// <summary>Lists this server's remotes without a connection, its regions out of reach, its stuck jobs, and its disk if that is full.</summary>
 /// <param name="services">Asked late, since the connections are built on the services that use this class.</param>
 internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles
 {
@@ -30,7 +30,7 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
         ];
         if (jobs.Count > MaxJobs)
         {
-            troubles.Add(new($"{ConfigChanges.Count(jobs.Count, "job")} stand in all", "/healthz?details=true of that server lists them"));
+            troubles.Add(new($"{ConfigChanges.Count(jobs.Count, "job")} are stuck in all", "/healthz?details=true of that server lists them"));
         }
 
         if (services.GetService<IServerReplicas>() is { IsShortOfSpace: true })
@@ -57,6 +57,9 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
             JobKind.Growth => ($"the growth of {stream}", "check that all servers run, and that the account has room for more replicas"),
             _ => ($"a job of {stream}", "see the log of that server"),
         };
-        return new($"{subject} stands: {job.Reason}", advice);
+        return new($"{subject} is stuck: {job.Reason}", advice)
+        {
+            Stream = key.Name == JobKey.All || job.Key.Kind == JobKind.ChannelMigration ? null : job.Key.Stream,
+        };
     }
 }

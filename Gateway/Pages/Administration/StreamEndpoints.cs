@@ -6,8 +6,11 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The page of one stream, and the actions on streams.</summary>
-internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdministration messages, StreamHistory? history = null)
+internal sealed class StreamEndpoints(
+    JetStreamCalls jetStream, IMessageAdministration messages, IChannelAdministration channels, TimeProvider time, StreamHistory? history = null)
 {
+    private const int MaxNamed = 5;
+
     public async Task<StreamReport> ReadAsync(StreamQuery query)
     {
         var name = query.Stream;
@@ -25,13 +28,19 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
             config = (await jetStream.RequestAsync("STREAM.CREATE", name, body: config))["config"]!.AsObject();
         }
 
-        var subjects = config["subjects"] is JsonArray { Count: > 0 } list ? $", and stores {string.Join(", ", list)}" : "";
-        return ConfigChanges.Done($"Stream {name} is created{subjects}.");
+        var stored = config["subjects"] is JsonArray { Count: > 0 } list ? string.Join(", ", list) : null;
+        return ConfigChanges.Done(request.DryRun
+            ? $"This would create stream {name}{(stored is null ? "" : $", which stores {stored}")}."
+            : $"Stream {name} is created{(stored is null ? "" : $", and stores {stored}")}.");
     }
 
-    public async Task<AdminResult> UpdateAsync(StreamConfigRequest request) => await ConfigChanges.UpdateAsync(
-        $"Stream {request.Stream}", await jetStream.RequestAsync("STREAM.INFO", request.Stream), request.Config, request.DryRun,
-        config => jetStream.RequestAsync("STREAM.UPDATE", request.Stream, body: config));
+    public async Task<AdminResult> UpdateAsync(StreamConfigRequest request)
+    {
+        var info = await jetStream.RequestAsync("STREAM.INFO", request.Stream);
+        var result = await ConfigChanges.UpdateAsync(
+            $"Stream {request.Stream}", info, request.Config, request.DryRun, config => jetStream.RequestAsync("STREAM.UPDATE", request.Stream, body: config));
+        return result with { Warnings = [.. StreamLosses.Of(info, request, time.GetUtcNow())] };
+    }
 
     public async Task<AdminResult> PurgeAsync(PurgeStreamRequest request)
     {
@@ -48,30 +57,60 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
         var body = new JsonObject { ["filter"] = request.Subject, ["seq"] = request.Before, ["keep"] = request.Keep };
         var count = request.DryRun || held == 0 ? held : (long)(await jetStream.RequestAsync("STREAM.PURGE", name, body: body))["purged"]!;
         var isBound = request.DryRun && request is not { Subject: null, Before: null, Keep: null };
+        var lost = (isBound ? "up to " : "") + ConfigChanges.Count(count, "message");
         return count == 0
             ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Stream {name} holds no such messages." }
-            : ConfigChanges.Done($"Stream {name} loses {(isBound ? "up to " : "")}{ConfigChanges.Count(count, "message")}. Its consumers stay.");
+            : ConfigChanges.Done($"{(request.DryRun ? $"This would remove {lost} of stream {name}" : $"Stream {name} loses {lost}")}. Its consumers stay.");
     }
 
     public async Task<AdminResult> DeleteAsync(StreamRequest request)
     {
         var name = request.Stream;
+
+        // The count runs beside the deletion, so that a silent server does not use up the time of the request.
+        var counting = channels.TryCountAsync(time);
         var state = await ReadStateAsync(name);
         if (!request.DryRun)
         {
             await jetStream.RequestAsync("STREAM.DELETE", name);
         }
 
+        var effect = request.DryRun ? $"This would delete stream {name}" : $"Stream {name} is deleted";
+        List<string> dependents = await counting is { } census ? [.. FindDependents(name, census)] : [];
         if (state is null)
         {
-            return ConfigChanges.Done($"Stream {name} is deleted.") with
+            return ConfigChanges.Done($"{effect}.") with
             {
-                Warnings = [$"Stream {name} does not answer. All its messages and consumers are lost, also if its servers come back."],
+                Warnings = [$"Stream {name} does not answer. All its messages and consumers are lost, also if its servers come back.", .. dependents],
             };
         }
 
         var (held, consumers) = (ConfigChanges.Count((long)state["messages"]!, "message"), ConfigChanges.Count((long)state["consumer_count"]!, "consumer"));
-        return ConfigChanges.Done($"Stream {name} is deleted, with {held} and {consumers}.");
+        return ConfigChanges.Done($"{effect}, with {held} and {consumers}.") with { Warnings = dependents };
+    }
+
+    /// <summary>Warnings about the consumers and streams that cannot go on without a stream.</summary>
+    private static IEnumerable<string> FindDependents(string name, Census census)
+    {
+        var key = ChannelKey.Parse(name);
+        var others = census.Channels.Where(other => other.Stream != name && ChannelKey.Parse(other.Stream).Account == key.Account).ToList();
+        var writers = others.SelectMany(other => other.Readers.Where(reader => reader.IsConsumer && reader.DeadLetters == name)
+            .Select(reader => $"consumer {reader.Name} of {other.Stream}")).ToList();
+        if (writers.Count > 0)
+        {
+            yield return $"Without it, dead letters cannot be stored for {Some(writers)}.";
+        }
+
+        if (others.Where(other => other.ReadConfig() is { } config && OriginsOf(config).Any(origin => origin == key.Name)).ToList() is [_, ..] copies)
+        {
+            yield return $"Without it, nothing more is copied from it to {Some(copies.ConvertAll(static copy => copy.Stream))}.";
+        }
+
+        static IEnumerable<string?> OriginsOf(JsonNode config) => (config["sources"] as JsonArray ?? []).Append(config["mirror"])
+            .Where(static origin => origin?["external"] is null).Select(static origin => (string?)origin?["name"]);
+
+        static string Some(List<string> names) =>
+            string.Join(", ", names.Order(StringComparer.Ordinal).Take(MaxNamed)) + (names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "");
     }
 
     /// <summary>Returns null if the stream exists but cannot answer now.</summary>

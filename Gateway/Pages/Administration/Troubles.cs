@@ -1,6 +1,7 @@
-using System.Text.Json;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -11,7 +12,7 @@ internal static class Troubles
     private static readonly TimeSpan UsualBackupAge = TimeSpan.FromHours(2);
 
     /// <summary>Streams for dead letters that get an entry each.</summary>
-    private const int MaxLetterBoxes = 5;
+    public const int MaxLetterBoxes = 5;
 
     public static IEnumerable<Trouble> OfCluster(ClusterSummary cluster, Census census)
     {
@@ -22,7 +23,7 @@ internal static class Troubles
 
         if (cluster.Silos.Where(static silo => silo.State != SiloState.Alive).Select(static silo => silo.NodeId).ToList() is [_, ..] down)
         {
-            yield return new($"{Names(down)} down", "start each again, or remove one that is lost with \"bayou cluster remove\"") { Page = ["servers"] };
+            yield return new($"{Names(down)} down", "start each again, or remove one that is lost with \"bayou cluster remove NAME\"") { Page = ["servers"] };
         }
 
         var alive = cluster.Silos.Where(static silo => silo.State == SiloState.Alive).Select(static silo => silo.NodeId);
@@ -42,8 +43,14 @@ internal static class Troubles
         {
             if (cluster.Groups.Where(has).Select(static group => group.Stream ?? group.Channel).OrderBy(static name => name is null).ToList() is [_, ..] names)
             {
+                var which = names switch
+                {
+                    [null] => "the metadata",
+                    [_, .., null] => $"{names[0]}{More(names.Count - 1)}, and the metadata,",
+                    _ => names[0] + More(names.Count),
+                };
                 yield return new(
-                    $"{names[0] ?? "the metadata"}{More(names.Count)} {(names.Count > 1 ? "have" : "has")} {what}",
+                    $"{which} {(names.Count > 1 ? "have" : "has")} {what}",
                     $"{advice}; see \"bayou cluster groups --state {state}\"");
             }
         }
@@ -59,7 +66,11 @@ internal static class Troubles
         let waiting = same.Key.Outbox is null ? 0 : census.Channels.FirstOrDefault(channel => channel.Name == same.Key.Outbox)?.Count?.Messages ?? 0
         let outbox = waiting > 0 ? $"; the outbox {same.Key.Outbox} holds {ConfigChanges.Count(waiting, "message")}" : ""
         let servers = cluster.Silos.Count > 1 ? same.Distinct(StringComparer.Ordinal).ToList() : null
-        select new Trouble(same.Key.Problem + outbox, same.Key.Advice) { Servers = servers };
+        select new Trouble(same.Key.Problem + outbox, same.Key.Advice)
+        {
+            Servers = servers,
+            Page = same.Key.Stream is { } stream ? ["streams", stream] : null,
+        };
 
     public static IEnumerable<Trouble> OfRegions(IEnumerable<StreamHome> homes) =>
         homes.Count(static stream => stream.Conflict is not null) is > 0 and var count
@@ -68,10 +79,13 @@ internal static class Troubles
 
     public static IEnumerable<Trouble> OfReaders(Census census)
     {
-        if (Find(static reader => reader.IsStuck) is [var stuck, ..] allStuck)
+        foreach (var reason in census.Channels.SelectMany(static channel => channel.Readers).Select(WhyStuck).OfType<string>().Distinct(StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal))
         {
+            var allStuck = Find(reader => WhyStuck(reader) == reason);
+            var stuck = allStuck[0];
             yield return new(
-                $"keys are blocked, or given-up messages wait for their dead letters, at consumer {stuck.Name} of {stuck.Stream}{More(allStuck.Count)}",
+                $"{reason} at consumer {stuck.Name} of {stuck.Stream}{More(allStuck.Count)}",
                 $"\"bayou consumer show {stuck.Stream} {stuck.Name}\" has the reason and the repair")
             { Page = ["consumers", stuck.Stream, stuck.Name!] };
         }
@@ -99,16 +113,43 @@ internal static class Troubles
         ];
     }
 
-    public static IEnumerable<Trouble> OfLetters(Census census)
+    public static IEnumerable<Trouble> OfMissingLetterStreams(Census census)
     {
-        var writers = census.Channels
-            .SelectMany(static channel => channel.Readers.Where(static reader => reader.DeadLetters is not null).Select(reader => (channel, reader)))
-            .ToLookup(static one => (one.reader.IsConsumer, one.reader.DeadLetters), static one => ConsumerOverview.Of(one.channel, one.reader));
-        var boxes = census.Channels.Where(box => box.Count is { Messages: > 0 } && writers.Contains((box.IsStream, box.Name)))
-            .Where(static box => LetterBox.NeedsOperator(box.Readers.Count, DeniesDeletes(box)))
-            .OrderBy(static box => box.Name, StringComparer.Ordinal).ToList();
+        var streams = census.Channels.Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
+        return FindWriters(census).Where(writers => writers.Key.IsConsumer && !streams.Contains(writers.Key.Box))
+            .OrderBy(static writers => writers.Key.Box, StringComparer.Ordinal).Take(MaxLetterBoxes)
+            .Select(static writers => (writers.Key.Box, First: writers.First(), Count: writers.Count()))
+            .Select(static one => new Trouble(
+                $"there is no stream {one.Box} for the dead letters of consumer {one.First.Name} of {one.First.Stream}{More(one.Count)}",
+                $"create it with \"bayou stream add {one.Box}\", or give the consumer another with --dead-letters")
+            { Page = ["consumers", one.First.Stream, one.First.Name!] });
+    }
+
+    /// <summary>The streams and channels for dead letters whose messages only an operator can settle.</summary>
+    public static List<CountedChannel> FindLetterBoxes(Census census)
+    {
+        var writers = FindWriters(census);
+        return
+        [
+            .. census.Channels.Where(box => box.Count is { Messages: > 0 } && writers.Contains((box.IsStream, box.Name)))
+                .Where(static box => LetterBox.NeedsOperator(box.Readers.Count, (bool?)box.ReadConfig()?["deny_delete"] == true))
+                .OrderBy(static box => box.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <param name="census">The streams and their consumers.</param>
+    /// <param name="oldest">The oldest message of each stream for letters, as far as it is known.</param>
+    public static IEnumerable<Trouble> OfLetters(Census census, IReadOnlyDictionary<string, ShownMessage>? oldest = null)
+    {
+        var (writers, boxes) = (FindWriters(census), FindLetterBoxes(census));
         foreach (var box in boxes.Take(MaxLetterBoxes))
         {
+            if (box.IsStream && oldest?.GetValueOrDefault(box.Name) is { } first && !IsLetter(first, writers[(true, box.Name)]))
+            {
+                yield return OfStray(box, first.Sequence);
+                continue;
+            }
+
             var problem = $"{(box.IsStream ? "stream" : "channel")} {box.Name} holds {ConfigChanges.Count(box.Count!.Messages, "dead letter")}";
             yield return writers[(box.IsStream, box.Name)].ToList() switch
             {
@@ -125,14 +166,14 @@ internal static class Troubles
             yield return new($"{boxes.Count} streams or channels hold dead letters in all", "settle those that are named, and the next ones are shown");
         }
 
-        static bool DeniesDeletes(CountedChannel box) =>
-            !box.Config.IsEmpty && JsonElement.Parse(box.Config.Span).TryGetProperty("deny_delete", out var denies) && denies.ValueKind == JsonValueKind.True;
+        static bool IsLetter(ShownMessage message, IEnumerable<ConsumerOverview> consumers) => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
+            && consumers.Any(consumer => (ChannelKey.Parse(consumer.Stream).Name, consumer.Name) == (origin.Stream, origin.Consumer));
     }
 
     /// <summary>A cluster that never had a backup is well, as on a developer's machine, unless its configuration expects one.</summary>
     public static IEnumerable<Trouble> OfBackups(ClusterSummary cluster, TimeSpan? maxAge, DateTimeOffset now)
     {
-        const string Advice = "run \"bayou backup\" and read what it says, or change bayou.max_backup_age";
+        const string Advice = "run \"bayou backup --to DIRECTORY\" and read what it says, or change bayou.max_backup_age";
         if (!cluster.Formed || maxAge <= TimeSpan.Zero)
         {
             return [];
@@ -151,6 +192,29 @@ internal static class Troubles
         static string AgeOf(TimeSpan age) =>
             age.TotalHours >= 1 ? ConfigChanges.Count((long)age.TotalHours, "hour") : ConfigChanges.Count(age.Minutes, "minute");
     }
+
+    /// <summary>No command for dead letters finds an ordinary message, or the letter of a consumer that is deleted or names another stream.</summary>
+    private static Trouble OfStray(CountedChannel box, ulong sequence) => new(
+        $"stream {box.Name} holds {ConfigChanges.Count(box.Count!.Messages, "message")}{(box.Count.Messages > 1 ? ", and the oldest" : " that")} "
+            + "is no consumer's letter",
+        $"look at message {sequence}, then remove it with \"bayou stream purge {box.Name} --before {sequence + 1}\"")
+    { Page = ["messages", "stream", box.Name, $"{sequence}"] };
+
+    private static ILookup<(bool IsConsumer, string Box), ConsumerOverview> FindWriters(Census census) => census.Channels
+        .SelectMany(static channel => channel.Readers.Where(static reader => reader.DeadLetters is not null)
+            .Select(reader => (reader, Row: ConsumerOverview.Of(channel, reader))))
+        .OrderBy(static one => $"{one.Row.Stream} {one.Row.Name}", StringComparer.Ordinal)
+        .ToLookup(static one => (one.reader.IsConsumer, one.reader.DeadLetters!), static one => one.Row);
+
+    /// <summary>The keys of a paused consumer are not measured.</summary>
+    private static string? WhyStuck(ReaderCount reader) => reader switch
+    {
+        { IsStuck: false } => null,
+        { GivenUp: 0 } => "a key has been blocked for ten minutes or more",
+        { BlockedFor.Ticks: > 0 } => "given-up messages block their keys",
+        { IsPaused: true } => "given-up messages are not settled",
+        _ => "dead letters wait to be stored",
+    };
 
     private static string More(int count) => count > 1 ? $" and {count - 1} more" : "";
 }

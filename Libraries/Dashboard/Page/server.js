@@ -36,7 +36,12 @@ export function ask(question, effect, { warnings = [], confirm = "", field = "",
   $("confirm").textContent = confirm;
   $("confirm").hidden = confirm === "";
   $("dialog").returnValue = "no";
+  $("words").rows = Math.max(6, value.split("\n").length + 1);
   $("dialog").showModal();
+
+  // A browser would show the end of a long text.
+  $("words").setSelectionRange(0, 0);
+  $("words").scrollTop = 0;
   return new Promise(resolve => $("dialog").addEventListener(
     "close", () => resolve($("dialog").returnValue === "yes" ? field ? $(field).value : true : null), { once: true }));
 }

@@ -63,7 +63,7 @@ function showDetail(trail, actions, facts) {
 
 /** Lets the user change a configuration as JSON, and sends the fields that differ. */
 async function edit(what, action, body, config) {
-  let [text, hint] = [JSON.stringify(config, null, 2), "Durations are in nanoseconds, and -1 is no limit."];
+  let [text, hint] = [JSON.stringify(config, null, 2), "Sizes are in bytes, durations in nanoseconds, and -1 is no limit. Next shows what would change."];
   while ((text = await ask(`Settings of ${what}`, hint, { confirm: "Next", field: "words", label: "Configuration", value: text })) !== null) {
     try {
       const wanted = JSON.parse(text);
@@ -134,7 +134,7 @@ export const consumers = {
 const progressOf = origin => `${origin.name}${origin.external ? ` by ${origin.external.api}` : ""}: ${[
   `${number(origin.lag)} behind`,
   origin.active < 0 ? "never heard" : `heard ${number(Math.round(origin.active / 1e9))} s ago`,
-  origin.error && `stands: ${origin.error.description}`,
+  origin.error && `stuck: ${origin.error.description}`,
 ].filter(Boolean).join(", ")}`;
 
 export const stream = name => ({
@@ -163,8 +163,8 @@ export const stream = name => ({
         ["Description", config.description],
         ["Subjects", config.subjects?.join(", ")],
         ...[page.info.mirror ?? [], page.info.sources ?? []].flat().map(origin => ["Copies from", progressOf(origin)]),
-        ["Stands", page.info.move?.problem && `move: ${page.info.move.problem}`],
-        ...(page.info.standing_jobs ?? []).map(job => ["Stands", `${job.kind}: ${job.reason}`]),
+        ["Stuck", page.info.move?.problem && `move: ${page.info.move.problem}`],
+        ...(page.info.standing_jobs ?? []).map(job => ["Stuck", `${job.kind}: ${job.reason}`]),
         ["Messages", number(state.messages)],
         ["Size", size(state.bytes)],
         ["Sequences", state.messages > 0 && `${number(state.first_seq)} to ${number(state.last_seq)}`],
@@ -173,7 +173,7 @@ export const stream = name => ({
         ["When full", config.discard === "new" ? "refuses new messages" : "removes the oldest messages"],
         ["Retention", config.retention],
         ["Home", cluster?.name],
-        ["Moving to", move && `${move.cluster}: copied up to ${number(move.copied)}${move.problem ? `, stands: ${move.problem}` : ""}`],
+        ["Moving to", move && `${move.cluster}: copied up to ${number(move.copied)}${move.problem ? `, stuck: ${move.problem}` : ""}`],
         ["Replicas", replicasOf(cluster)],
       ]);
       $("history").hidden = false;
@@ -208,7 +208,7 @@ function showLetters(body, page) {
   $("dead-title").textContent = !page?.stored_in ? "Dead letters" : `${page.next ? "The oldest dead" : "Dead"} letters in ${page.stored_in}`;
   show($("letters"), messageHeads(true).toSpliced(2, 0, "Reason"), (page?.messages ?? []).map(message =>
     messageLine({ stream: page.stored_in }, message).toSpliced(2, 0, reason(message))
-      .with(-1, [settle("Send again", "resend", message), settle("Drop", "drop", message)])), page?.problem ?? "There are none.");
+      .with(-1, [settle("Send again", "resend", message), settle("Drop", "drop", message)])), page?.problem ?? "This consumer has none there.");
 }
 
 // The last message that was seen to fail. It stays on the page after a mended client has dropped it, so that it can be sent again.
@@ -225,6 +225,7 @@ export const consumer = (stream, name) => ({
     return () => {
       showDetail([["Streams", "#streams"], [stream, path("streams", stream)], name], [
         ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? Math.max(1, info.ack_floor.stream_seq))],
+        ...letters?.stored_in ? [[`Stream for dead letters: ${letters.stored_in}`, path("streams", letters.stored_in)]] : [],
         ["Settings…", () => edit(what, "/bayou/consumers/update", body, config)],
         info.paused ? ["Resume…", () => act("Resume", what, "/bayou/consumers/pause", body)] : ["Pause…", () => pause(what, body)],
         ...letters?.messages?.length > 0 ? [["Send all dead letters again…", resendAll]] : [],

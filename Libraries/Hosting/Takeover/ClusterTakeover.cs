@@ -90,6 +90,7 @@ internal sealed class ClusterTakeover
         using var exchange = new FileExchange(host.GetRequiredService<AccountTable>(), _peers.Name, _files);
         using var timer = new PeriodicTimer(LookPause, time);
         var (looks, told, toldAt) = (0, "", time.GetTimestamp());
+        var waitsSince = toldAt;
         long? lackingSince = null;
 
         // The note of a store that was removed.
@@ -126,8 +127,10 @@ internal sealed class ClusterTakeover
 
             if (obstacle is not null && (obstacle != told || time.GetElapsedTime(toldAt) >= ReminderPause))
             {
+                waitsSince = obstacle == told ? waitsSince : time.GetTimestamp();
                 (told, toldAt) = (obstacle, time.GetTimestamp());
-                log.Tell(string.Join("; ", mesh.Survey().Failures.Prepend($"Takeover of the cluster: waiting {obstacle}")));
+                var advice = outlook.AdviseAfter(time.GetElapsedTime(waitsSince));
+                log.Tell(string.Join("; ", mesh.Survey().Failures.Prepend($"Takeover of the cluster: waiting {obstacle}{advice}")));
             }
         }
 

@@ -18,6 +18,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
+    private bool _lacksServers;
 
     /// <summary>The free bytes on the disks of the servers that join afterwards, by their names.</summary>
     public IReadOnlyDictionary<string, long> LenderRoom { get; init; } = new Dictionary<string, long>(StringComparer.Ordinal);
@@ -159,7 +160,8 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         if (servers is [var only] && options.Peers is null)
         {
             // So does a nats-server without a cluster. The Raft logs may be from long ago, and would call every newer stream deleted.
-            (occasion == TakeoverOccasion.Command ? Report : (Action<string>)log.Warn)(
+            _lacksServers = occasion == TakeoverOccasion.Command;
+            (_lacksServers ? Report : (Action<string>)log.Warn)(
                 $"{only.Name} has been in a cluster, and this server is in none: only the streams in its own folders are read. "
                     + "For those of the whole cluster, give \"bayou import\" a --from for each server");
             return only.ReadStreams();
@@ -180,6 +182,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             }
             else
             {
+                _lacksServers = true;
                 Report($"{lack}: give \"bayou import\" a --from for each server");
             }
         }
@@ -259,6 +262,14 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private void RequireNoProblems()
     {
+        // What else was found may only be a consequence, and to skip it would lose streams that are whole.
+        if (_lacksServers && !options.Takeover.SkipsDamaged)
+        {
+            throw new SourceException(
+                "These files are only a part of a cluster, and nothing was written. Bring the directories of all its servers to one machine, and give "
+                    + "\"bayou import\" a --from for each. If one no longer exists, see \"If a server is lost\" in the manual's \"Move from nats-server\".");
+        }
+
         if (_problems.Count > 0 && !options.Takeover.SkipsDamaged)
         {
             throw new SourceException(

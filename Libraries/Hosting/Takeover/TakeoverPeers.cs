@@ -105,6 +105,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             return new TakeoverOutlook(roll.Reader, obstacle, lenders.ToDictionary(static word => word.Name, static word => word.FreeBytes))
             {
                 MayWaitForOtherRegions = refusal is null && roll.MayWaitForOtherRegions,
+                LacksServers = refusal is null && roll is { HasMajority: true, MissingHere: [_, ..] },
                 HasOtherRegions = roll.HasOtherRegions,
                 GivesUpServers = roll.GivesUpServers,
             };
@@ -126,8 +127,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
         var present = string.Join(", ", roll.Present.Values.Select(static word => word.Name).Order(StringComparer.Ordinal));
         if (roll.MissingHere is [_, ..] own)
         {
-            return $"for {GuessNames(own)} to start as Bayou; here are {present}. To go on without a server that is lost, set "
-                + "bayou { takeover { without: [ NAME ] } }";
+            return $"for {GuessNames(own)} to start as Bayou; here are {present}";
         }
 
         return roll.Missing.Count > 0 ? $"for {GuessNames(roll.Missing)}, whose region is not known, to start as Bayou; here are {present}" : null;
@@ -169,6 +169,12 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
 /// <param name="Lenders">Then, the names of the other servers whose files it is to read, each with the room on its disk.</param>
 internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyDictionary<string, long> Lenders)
 {
+    /// <summary>Servers are absent for a while in every takeover: they start one by one, and the reader restarts on its new store.</summary>
+    private static readonly TimeSpan UsualAbsence = TimeSpan.FromMinutes(2);
+
+    /// <summary>Whether this server waits for others of its cluster to start.</summary>
+    public bool LacksServers { get; init; }
+
     /// <summary>Whether too few of nats-server's servers are there, and none of the missing ones is known to be of this cluster.</summary>
     public bool MayWaitForOtherRegions { get; init; }
 
@@ -177,6 +183,10 @@ internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnl
 
     /// <summary>Whether the operator has given up a server that may have streams of this cluster.</summary>
     public bool GivesUpServers { get; init; }
+
+    /// <summary>The end of the log line of a server that has waited so long for the same thing.</summary>
+    public string AdviseAfter(TimeSpan waited) =>
+        LacksServers && waited >= UsualAbsence ? ". To go on without a server that is lost, set bayou { takeover { without: [ NAME ] } }" : "";
 }
 
 /// <summary>A cluster of Bayou on the same routes.</summary>

@@ -44,7 +44,7 @@ await answer("Create");
 await row("made.here").waitFor();
 
 await row("orders").getByRole("button", { name: "Purge…" }).click();
-await page.getByText("4 messages of channel orders go").waitFor();
+await page.getByText("4 messages of channel orders would go").waitFor();
 await look("purge");
 await answer("Cancel");
 assert.equal(await row("orders").locator("td").nth(1).textContent(), "4");

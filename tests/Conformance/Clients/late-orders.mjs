@@ -125,6 +125,7 @@ await first("orders.paid");
 
 await page.goto(`${address}#streams/ORDERS`);
 await press(button("Settings…"));
+assert.ok(await page.getByLabel("Configuration").evaluate(box => box.scrollTop === 0 && box.clientHeight > 400), "Settings open tall, and at their top");
 await type("Configuration", JSON.stringify({ ...JSON.parse(await page.getByLabel("Configuration").inputValue()), max_msgs: 1000 }));
 await press(dialogButton("Next"));
 await page.getByText("changes max_msgs from -1 to 1000.").waitFor();

@@ -84,7 +84,7 @@ public sealed class ForwardingTests : IAsyncDisposable
         var info = (await shop.GetPageAsync("/bayou/stream?stream=$FORWARD")).GetProperty("info");
         Assert.Equal(Reason, info.GetProperty("standing_jobs")[0].GetProperty("reason").GetString());
         var trouble = (await shop.GetPageAsync("/bayou/cluster")).GetProperty("troubles")[0];
-        Assert.Equal($"the outbox $FORWARD stands: {Reason}", trouble.GetProperty("problem").GetString());
+        Assert.Equal($"the outbox $FORWARD is stuck: {Reason}", trouble.GetProperty("problem").GetString());
 
         await centre.CreateAsync("SALES");
         await ExpectAsync(centre, till, 1);

@@ -312,6 +312,17 @@ public sealed class NatsClusterTests
             .RunAsync([Server("n1", stored: []), Server("n2", stored: [])], target: null, TakeoverOccasion.Command, TestContext.Current.CancellationToken);
     }
 
+    [Theory]
+    [InlineData("jetstream {}")]
+    [InlineData("jetstream {}, server_name: n1, cluster { name: c, port: 6222, routes: [ \"nats://127.0.0.1:6223\" ] }")]
+    public async Task OneDirectoryOfACluster_IsNotCalledDamaged(string settings)
+    {
+        var refusal = await Assert.ThrowsAsync<SourceException>(() => new StoreTakeover(Loading.Options(settings), new TakeoverLog(_notes.Add, _notes.Add))
+            .RunAsync([Server("n1", stored: [])], target: null, TakeoverOccasion.Command, TestContext.Current.CancellationToken));
+        Assert.DoesNotContain("damaged", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("a --from for each", refusal.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>A restore, or a repeated create, leaves a folder that is older than its assignment.</summary>
     [Fact]
     public void StreamOfOneReplica_ComesFromItsAssignedServer_WhateverTheTimesSay()

@@ -30,7 +30,7 @@ public sealed class RegionTakeoverTests
         var servers = Meet([.. present.Select(name => Server(name, all, streams))]);
         Assert.Equal(beginning, string.Concat(servers.Where(static server => server.Look().Obstacle is null).Select(static server => server.Name)));
         Assert.All(servers, server => Assert.Equal(mayGiveUp, server.Look().MayWaitForOtherRegions));
-        Assert.False(mayGiveUp && servers[0].Look().Obstacle!.Contains("without", StringComparison.Ordinal));
+        Assert.False(mayGiveUp && servers[0].Look().AdviseAfter(TimeSpan.MaxValue).Contains("without", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -47,6 +47,14 @@ public sealed class RegionTakeoverTests
     {
         var servers = Meet([Server('a', "abcd", "east:a"), Server('b', "abcd", "east:a east:c")]);
         Assert.All(servers, static server => Assert.StartsWith("for c to start", server.Look().Obstacle, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void GivingUpAServer_IsSuggestedOnlyAfterALongWait()
+    {
+        var outlook = Meet([Server('a', "abc", "east:abc"), Server('b', "abc", "east:abc")])[0].Look();
+        Assert.DoesNotContain("without", outlook.Obstacle + outlook.AdviseAfter(TimeSpan.FromMinutes(1)), StringComparison.Ordinal);
+        Assert.Contains("without", outlook.AdviseAfter(TimeSpan.FromMinutes(2)), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -245,7 +245,7 @@ internal sealed class Truck
 
     private void ReadLog(string line)
     {
-        _lastProblem = line.Contains("stands, retrying", StringComparison.Ordinal) ? line : _lastProblem;
+        _lastProblem = line.Contains("is stuck, retrying", StringComparison.Ordinal) ? line : _lastProblem;
         if (_hasCamera && line.Contains("Leafnode connection closed: Maximum Message Payload", StringComparison.Ordinal) && ++_closures == MostClosures)
         {
             Ledger.Report("outbox: closes the leaf's connection again and again for max_payload, after a large message within it", $"{Site}: {line}");

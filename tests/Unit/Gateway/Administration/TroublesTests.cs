@@ -41,6 +41,16 @@ public sealed class TroublesTests
     }
 
     [Fact]
+    public void Metadata_AreNotCountedAsAStream()
+    {
+        var cluster = Three with
+        {
+            Groups = [.. ((string?[])[null, "S", "T"]).Select(static name => new GroupSummary { Group = 1, Channel = name, UnderReplicated = true })],
+        };
+        Assert.EndsWith("|S and 1 more, and the metadata, have too few replicas", Join(Troubles.OfCluster(cluster, new([], []))), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void HubOfTwoServers_IsOneEntry_WithTheMessagesThatWait()
     {
         var hub = new ServerTrouble("the hub is away", "start it", "$FORWARD");

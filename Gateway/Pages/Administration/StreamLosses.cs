@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Says which messages new settings take from a stream. Works from the stream's figures alone, so some counts are estimates. Pure.</summary>
+internal static class StreamLosses
+{
+    /// <param name="info">JetStream's description of the stream before the change.</param>
+    /// <param name="request">The change.</param>
+    /// <param name="now">The time against which <c>max_age</c> is measured.</param>
+    public static IEnumerable<string> Of(JsonObject info, StreamConfigRequest request, DateTimeOffset now)
+    {
+        var state = info["state"]!;
+        var held = (long)state["messages"]!;
+        if (held == 0)
+        {
+            yield break;
+        }
+
+        if (Limit("max_msgs") is { } most && held > most)
+        {
+            yield return Loss("", held - most, "the oldest, to fit max_msgs");
+        }
+
+        if (Limit("max_bytes") is { } room && (long)state["bytes"]! is var bytes && bytes > room)
+        {
+            yield return Loss("about ", Math.Max(1, held - (long)((double)held * room / bytes)), "the oldest, to fit max_bytes");
+        }
+
+        if (Limit("max_age") is { } age && now.AddTicks(-(age / TimeSpan.NanosecondsPerTick)) is var bound && IsBefore("first_ts", bound))
+        {
+            var which = $"those stored before {GoFormat.Time(bound)}, to fit max_age";
+            yield return IsBefore("last_ts", bound) ? Loss("", held, which) : Loss("up to ", held, which);
+        }
+
+        // Most are lost if every subject but one has a single message.
+        if (Limit("max_msgs_per_subject") is { } each && held - (((long?)state["num_subjects"] ?? 1) - 1) - each is > 0 and var excess)
+        {
+            yield return Loss("up to ", excess, "the oldest of each subject, to fit max_msgs_per_subject");
+        }
+
+        if (Changed("retention")?.ToString() == "interest")
+        {
+            yield return Loss("up to ", held, "those that no consumer waits for");
+        }
+
+        // JetStream ignores the case of field names.
+        JsonNode? Changed(string field) =>
+            request.Config?.LastOrDefault(change => change.Key.Equals(field, StringComparison.OrdinalIgnoreCase)).Value is { } value
+            && !JsonNode.DeepEquals(value, info["config"]![field])
+                ? value
+                : null;
+
+        long? Limit(string field) => long.TryParse(Changed(field)?.ToJsonString(), CultureInfo.InvariantCulture, out var limit) && limit > 0 ? limit : null;
+
+        bool IsBefore(string field, DateTimeOffset moment) =>
+            DateTimeOffset.TryParse((string?)state[field], CultureInfo.InvariantCulture, out var stored) && stored.UtcTicks < moment.UtcTicks;
+
+        string Loss(string precision, long count, string which) => string.Create(
+            CultureInfo.InvariantCulture,
+            $"This {(request.DryRun ? "would remove" : "removes")} {precision}{count:n0} of its {ConfigChanges.Count(held, "message")}: {which}.");
+    }
+}

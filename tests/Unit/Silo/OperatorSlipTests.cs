@@ -1,0 +1,227 @@
+using System.Text;
+using System.Text.Json;
+using Bayou.Dashboard;
+using Bayou.Hosting;
+using Bayou.Silo;
+using Bayou.Silo.Administration;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Bayou.Unit.Silo;
+
+/// <summary>The commands' answers to the slips of an operator, on a server in this process. Each test has streams of its own.</summary>
+public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixture<OperatorSlipTests.Site>
+{
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("BYTES", "--max-bytes 50", "This would remove about 2 of its 3 messages")]
+    [InlineData("COUNT", "--max-msgs 1", "This would remove 2 of its 3 messages")]
+    [InlineData("CASE", "--set MAX_MSGS=1", "This would remove 2 of its 3 messages")]
+    [InlineData("EACH", "--max-msgs-per-subject 1", "This would remove up to 2 of its 3 messages")]
+    [InlineData("WANTED", "--retention interest", "This would remove up to 3 of its 3 messages")]
+    public async Task EditThatRemovesMessages_SaysSo_AndAsksAtATerminal(string stream, string change, string warning)
+    {
+        await FillAsync(stream);
+        Assert.Contains(warning, await RunAsync($"stream edit APP/{stream} {change} --dry-run"), StringComparison.Ordinal);
+        Assert.Contains(warning, await RunAsync($"stream edit APP/{stream} {change}", typed: "n", exitCode: 1), StringComparison.Ordinal);
+        Assert.Equal(3, (await site.Client.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state").GetProperty("messages").GetInt32());
+        Assert.Contains("This removes", await RunAsync($"stream edit APP/{stream} {change}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task EditThatRemovesNothing_AsksNothing()
+    {
+        await FillAsync("ROOMY");
+        Assert.DoesNotContain("remove", await RunAsync("stream edit APP/ROOMY --max-msgs 3 --max-bytes 1MB --max-age 1h", "n"), StringComparison.Ordinal);
+        Assert.Contains("remove 3 of its 3", await RunAsync("stream edit APP/ROOMY --set max_age=1000 --dry-run"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Question_SaysWhatWouldHappen()
+    {
+        await FillAsync("TMP");
+        await RunAsync("channel create APP/tmp");
+        Assert.StartsWith("This would delete stream APP/TMP, with 3 messages", await RunAsync("stream delete APP/TMP", "n", 1), StringComparison.Ordinal);
+        Assert.StartsWith("This would remove 3 messages of", await RunAsync("stream purge APP/TMP", "n", 1), StringComparison.Ordinal);
+        Assert.StartsWith("Channel APP/tmp would go", await RunAsync("channel delete APP/tmp", "n", 1), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task StreamThatOthersNeed_NamesThemWhenItIsDeleted_AndIsMissedAfterwards()
+    {
+        await RunAsync("stream add APP/DEAD");
+        await RunAsync("stream add APP/BILLS");
+        await RunAsync("consumer add APP/BILLS billing --dead-letters DEAD");
+        await RunAsync("""stream add APP/AUDIT --set sources=[{"name":"DEAD"}]""");
+        var said = await RunAsync("stream delete APP/DEAD");
+        Assert.Contains("consumer billing of APP/BILLS", said, StringComparison.Ordinal);
+        Assert.Contains("APP/AUDIT", said, StringComparison.Ordinal);
+        await UntilAsync("cluster status", "there is no stream APP/DEAD for the dead letters of consumer billing of APP/BILLS");
+    }
+
+    [Fact]
+    public async Task StuckSource_LinksToItsStream()
+    {
+        await RunAsync("""stream add APP/COPY --set sources=[{"name":"MISSPELT"}]""");
+        var troubles = JsonElement.Parse(await UntilAsync("cluster status --json", "MISSPELT")).GetProperty("troubles").EnumerateArray();
+        var trouble = troubles.Single(static one => one.ToString().Contains("MISSPELT", StringComparison.Ordinal));
+        Assert.Equal(["streams", "APP/COPY"], trouble.GetProperty("page").EnumerateArray().Select(static part => part.GetString()));
+        Assert.Contains("APP/COPY is stuck", trouble.GetProperty("problem").GetString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task StrayMessageThatFillsTheStreamForLetters_IsNamed_WithTheLimit()
+    {
+        await RunAsync("stream add APP/FAILED --max-msgs 1 --discard new");
+        await site.Client.RequestAsync("FAILED", "stray"u8);
+        await FillAsync("JOBS");
+        await RunAsync("consumer add APP/JOBS worker --dead-letters FAILED");
+        var inbox = site.Client.Subscribe(UniqueName.Inbox());
+        site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.JOBS.worker", [], inbox.Subject);
+        site.Client.Publish((await inbox.NextAsync()).ReplyTo, "+TERM"u8);
+
+        var shown = await UntilAsync("consumer show APP/JOBS worker", "does not take its dead letters");
+        var status = await UntilAsync("cluster status", "consumer worker of APP/JOBS");
+        Assert.Multiple(
+            () => Assert.Contains("Raise max_msgs of APP/FAILED (now 1)", shown, StringComparison.Ordinal),
+            () => Assert.DoesNotContain("resend", shown, StringComparison.Ordinal),
+            () => Assert.Contains("stream APP/FAILED holds 1 message that is no consumer's letter", status, StringComparison.Ordinal),
+            () => Assert.DoesNotContain("keys", status, StringComparison.Ordinal));
+
+        // The advice, word for word. The letter that has waited is then stored, and dropping it asks.
+        await RunAsync(status.Split('"').Single(static part => part.StartsWith("bayou stream purge", StringComparison.Ordinal))["bayou ".Length..]);
+        await UntilAsync("cluster status", "stream APP/FAILED holds 1 dead letter");
+        Assert.StartsWith("This would drop 1 dead letter", await RunAsync("consumer drop APP/JOBS worker --all", "n", 1), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("stream edit ORDERS --max-msgs 5")]
+    [InlineData("stream show ORDERS")]
+    [InlineData("stream messages ORDERS")]
+    [InlineData("consumer show ORDERS c")]
+    public async Task StreamWithoutItsAccount_IsSuggested(string line)
+    {
+        await RunAsync("stream add APP/ORDERS");
+        Assert.Contains("Did you mean APP/ORDERS?", await RunAsync(line, exitCode: 1), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task StreamWithoutItsAccount_IsSuggestedByARestore()
+    {
+        using var directory = new TemporaryDirectory();
+        await new SampleBackup().Add(SampleBackup.Stream("APP/SAVED")).SaveAsync(directory.File("backup"), generation: null);
+        Assert.Contains(
+            "Did you mean APP/SAVED?", await RunAsync($"restore --from {directory.File("backup")} --stream SAVED", exitCode: 1), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task UnknownCommand_IsBlamedBeforeItsOptions() => Assert.Matches(
+        "'kv' has no command 'edit'.*bayou stream edit KV_", await RunAsync("kv edit config --max-bytes 10MB", exitCode: 2));
+
+    [Fact]
+    public async Task MissingKey_IsNotCalledDeleted()
+    {
+        var server = $"127.0.0.1:{site.Server.Url.Port}";
+        await RunAsync("kv add config", server: server);
+        Assert.StartsWith("There is no key nosuch", await RunAsync("kv delete config nosuch", server: server), StringComparison.Ordinal);
+        await RunAsync("kv put config colour blue", server: server);
+        Assert.StartsWith("Deleted colour", await RunAsync("kv delete config colour", server: server), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task UnknownAuthority_NamesTheOption()
+    {
+        using var directory = new TemporaryDirectory();
+        using var certificates = new TestCertificates();
+        var loaded = Loading.LoadArguments(
+            "-a", "127.0.0.1", "-p", "-1", "-dir", directory.Path,
+            "--tls", "--tlscert", certificates.CertificateFile("server"), "--tlskey", certificates.KeyFile("server"));
+        await using var server = new BayouServer(Loading.Valid(loaded), loaded, NullLoggerFactory.Instance, []);
+        await server.StartAsync(Cancellation);
+        foreach (var line in (string[])["pub a b", "cluster status"])
+        {
+            Assert.Contains("--tlscacert", await RunAsync(line, exitCode: 3, server: $"tls://127.0.0.1:{server.Url.Port}"), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Dashboard_SaysWhoseLoginItNeeds()
+    {
+        using var http = new HttpClient();
+        http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("app:secret"u8));
+        using var answer = await http.GetAsync(new Uri($"http://127.0.0.1:{site.DashboardPort}/"), Cancellation);
+        Assert.Equal(401, (int)answer.StatusCode);
+        Assert.Contains("user of the system account", await answer.Content.ReadAsStringAsync(Cancellation), StringComparison.Ordinal);
+    }
+
+    private async Task FillAsync(string stream)
+    {
+        await RunAsync($"stream add APP/{stream}");
+        for (var i = 0; i < 3; i++)
+        {
+            await site.Client.RequestAsync(stream, Encoding.UTF8.GetBytes($"{i}"));
+        }
+    }
+
+    private async Task<string> UntilAsync(string line, string text)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
+        limit.CancelAfter(Timeouts.Long);
+        string said;
+        while (!(said = await RunAsync(line)).Contains(text, StringComparison.Ordinal))
+        {
+            Assert.False(limit.IsCancellationRequested, said);
+            await Task.Delay(TimeSpan.FromMilliseconds(200), Cancellation);
+        }
+
+        return said;
+    }
+
+    private async Task<string> RunAsync(string line, string? typed = null, int exitCode = 0, string? server = null)
+    {
+        await using var said = new StringWriter();
+        var outside = CommandEnvironment.OfProcess() with { ReadTypedLine = typed is null ? null : _ => Task.FromResult<string?>(typed) };
+        var found = await AdminCommand.RunAsync([.. line.Split(' '), "--timeout", "60", "-s", server ?? $"{site.Server.Monitoring}"], said, said, outside);
+        Assert.True(found == exitCode, $"{line}: exit code {found}: {said}");
+        return said.ToString();
+    }
+
+    /// <summary>A server whose clients are in the account APP.</summary>
+    public sealed class Site : IAsyncLifetime
+    {
+        private readonly TemporaryDirectory _directory = new();
+
+        public int DashboardPort { get; } = FreePort.Find();
+
+        internal BayouServer Server { get; private set; } = null!;
+
+        internal NatsConnection Client { get; private set; } = null!;
+
+        public async ValueTask InitializeAsync()
+        {
+            var loaded = Loading.LoadText($$"""
+                listen: "127.0.0.1:-1"
+                http: "127.0.0.1:-1"
+                jetstream { store_dir: '{{_directory.Path}}' }
+                accounts { APP { jetstream: enabled, users: [ { user: app, password: secret } ] }, SYS { users: [ { user: sys, password: other } ] } }
+                system_account: SYS
+                no_auth_user: app
+                authorization { timeout: 60 }
+                bayou { dashboard: {{DashboardPort}} }
+                """);
+            Server = new BayouServer(Loading.Valid(loaded), loaded, NullLoggerFactory.Instance, [DashboardPages.Feature]);
+            await Server.StartAsync(Cancellation);
+            Client = await NatsConnection.ConnectAsync(Server.Url.Port);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Client.DisposeAsync();
+            await Server.DisposeAsync();
+            _directory.Dispose();
+        }
+    }
+}
