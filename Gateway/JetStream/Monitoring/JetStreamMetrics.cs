@@ -105,7 +105,8 @@ internal static class JetStreamMetrics
     {
         var names = streams.SelectMany(static stream => stream.ConsumerDetail ?? []).Select(static consumer => consumer.DeadLetters?.Stream)
             .ToHashSet(StringComparer.Ordinal);
-        return streams.Where(stream => names.Contains(stream.Name) && LetterBox.NeedsOperator(stream.State.ConsumerCount, stream.Config is { DenyDelete: true }));
+        return streams.Where(stream => names.Contains(stream.Name)
+            && LetterBox.NeedsOperator(stream.State.ConsumerCount, stream.Config is { DenyDelete: true }));
     }
 
     /// <summary>The labels of each reason in a stream's info. Two sources with the same name and reason make one series.</summary>

@@ -19,12 +19,14 @@ internal static class StreamLosses
             yield break;
         }
 
-        if (Limit("max_msgs") is { } most && held > most)
+        // With "discard: new" a stream stays above these two limits, so the end of that setting applies them too.
+        var discardsOld = Wanted("discard")?.ToString() != "new";
+        if (discardsOld && Limit("max_msgs", evenIfKept: IsChanged("discard")) is { } most && held > most)
         {
             yield return Loss("", held - most, "the oldest, to fit max_msgs");
         }
 
-        if (Limit("max_bytes") is { } room && (long)state["bytes"]! is var bytes && bytes > room)
+        if (discardsOld && Limit("max_bytes", evenIfKept: IsChanged("discard")) is { } room && (long)state["bytes"]! is var bytes && bytes > room)
         {
             yield return Loss("about ", Math.Max(1, held - (long)((double)held * room / bytes)), "the oldest, to fit max_bytes");
         }
@@ -41,19 +43,23 @@ internal static class StreamLosses
             yield return Loss("up to ", excess, "the oldest of each subject, to fit max_msgs_per_subject");
         }
 
-        if (Changed("retention")?.ToString() == "interest")
+        if (IsChanged("retention") && Wanted("retention")?.ToString() == "interest" && (long?)state["consumer_count"] > 0)
         {
-            yield return Loss("up to ", held, "those that no consumer waits for");
+            yield return Loss("up to ", held, "those that its consumers have acknowledged");
         }
 
         // JetStream ignores the case of field names.
-        JsonNode? Changed(string field) =>
-            request.Config?.LastOrDefault(change => change.Key.Equals(field, StringComparison.OrdinalIgnoreCase)).Value is { } value
-            && !JsonNode.DeepEquals(value, info["config"]![field])
-                ? value
-                : null;
+        JsonNode? Wanted(string field) =>
+            request.Config?.LastOrDefault(change => change.Key.Equals(field, StringComparison.OrdinalIgnoreCase)) is { Key: not null } named
+                ? named.Value
+                : info["config"]![field];
 
-        long? Limit(string field) => long.TryParse(Changed(field)?.ToJsonString(), CultureInfo.InvariantCulture, out var limit) && limit > 0 ? limit : null;
+        bool IsChanged(string field) => !JsonNode.DeepEquals(Wanted(field), info["config"]![field]);
+
+        long? Limit(string field, bool evenIfKept = false) =>
+            (evenIfKept || IsChanged(field)) && long.TryParse(Wanted(field)?.ToJsonString(), CultureInfo.InvariantCulture, out var limit) && limit > 0
+                ? limit
+                : null;
 
         bool IsBefore(string field, DateTimeOffset moment) =>
             DateTimeOffset.TryParse((string?)state[field], CultureInfo.InvariantCulture, out var stored) && stored.UtcTicks < moment.UtcTicks;

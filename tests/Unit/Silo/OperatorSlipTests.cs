@@ -21,7 +21,6 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     [InlineData("COUNT", "--max-msgs 1", "This would remove 2 of its 3 messages")]
     [InlineData("CASE", "--set MAX_MSGS=1", "This would remove 2 of its 3 messages")]
     [InlineData("EACH", "--max-msgs-per-subject 1", "This would remove up to 2 of its 3 messages")]
-    [InlineData("WANTED", "--retention interest", "This would remove up to 3 of its 3 messages")]
     public async Task EditThatRemovesMessages_SaysSo_AndAsksAtATerminal(string stream, string change, string warning)
     {
         await FillAsync(stream);
@@ -29,6 +28,29 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         Assert.Contains(warning, await RunAsync($"stream edit APP/{stream} {change}", typed: "n", exitCode: 1), StringComparison.Ordinal);
         Assert.Equal(3, (await site.Client.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state").GetProperty("messages").GetInt32());
         Assert.Contains("This removes", await RunAsync($"stream edit APP/{stream} {change}"), StringComparison.Ordinal);
+        await UntilAsync($"stream show APP/{stream}", "sequences 3 to 3");
+    }
+
+    [Fact]
+    public async Task StreamThatDiscardsNew_LosesMessagesOnlyWhenThatEnds()
+    {
+        await FillAsync("STRICT");
+        Assert.DoesNotContain("remove", await RunAsync("stream edit APP/STRICT --discard new --max-msgs 1 --max-bytes 50", "n"), StringComparison.Ordinal);
+        Assert.Contains("This removes 2 of its 3", await RunAsync("stream edit APP/STRICT --discard old"), StringComparison.Ordinal);
+        await UntilAsync("stream show APP/STRICT", "sequences 3 to 3");
+    }
+
+    [Fact]
+    public async Task InterestRetention_RemovesOnlyWhatConsumersHaveAcknowledged()
+    {
+        await FillAsync("WANTED");
+        Assert.DoesNotContain("remove", await RunAsync("stream edit APP/WANTED --retention interest --dry-run"), StringComparison.Ordinal);
+        await RunAsync("consumer add APP/WANTED reader");
+        var inbox = site.Client.Subscribe(UniqueName.Inbox());
+        site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.WANTED.reader", [], inbox.Subject);
+        await site.Client.RequestAsync((await inbox.NextAsync()).ReplyTo, []);
+        Assert.Contains("This removes up to 3 of its 3", await RunAsync("stream edit APP/WANTED --retention interest"), StringComparison.Ordinal);
+        await UntilAsync("stream show APP/WANTED", "sequences 2 to 3");
     }
 
     [Fact]

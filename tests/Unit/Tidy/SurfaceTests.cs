@@ -35,7 +35,8 @@ public sealed class SurfaceTests
 
         // Pages.
         "ClientList",
-        "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
+        "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "LetterBox", "MonitoringQuery", "MonitoringQueryException",
+        "PrometheusText",
 
         // Subjects and texts as nats-server has them.
         "GoFormat", "GoQuote", "MqttQosHeader", "NameHash", "ProtoReader", "ReportJson", "ServerWriter", "SubjectRules", "Utf8KeyComparer",
