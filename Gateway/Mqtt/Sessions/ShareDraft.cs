@@ -140,12 +140,13 @@ internal sealed class ShareDraft
         }
     }
 
-    /// <summary>Gives up some of a member's messages, before it is dismissed.</summary>
+    /// <summary>Gives up some of a member's messages.</summary>
     public void Drop(long id, ulong[]? sequences)
     {
         if (sequences is not null && _members.Find(id) is { } member)
         {
             _members.Replace(member with { Taken = [.. member.Taken.Except(sequences)] });
+            MustBeStored = true;
         }
     }
 

@@ -293,7 +293,10 @@ internal sealed partial class SharedSubscription : ILogReader
         foreach (var dismissal in dismissals)
         {
             draft.Drop(dismissal.Id, dismissal.Dropped);
-            draft.Dismiss(dismissal.Id, dismissal.Stays);
+            if (!dismissal.KeepsConnection)
+            {
+                draft.Dismiss(dismissal.Id, dismissal.Stays);
+            }
         }
 
         if (draft.NextServer is { } next && (next == _all.Server || draft.MustBeStored || isDue))

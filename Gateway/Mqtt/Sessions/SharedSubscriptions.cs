@@ -180,4 +180,7 @@ internal readonly record struct Dismissal(long Id, bool Stays)
 {
     /// <summary>Those of its messages that go to no other member; null for none.</summary>
     public ulong[]? Dropped { get; init; }
+
+    /// <summary>Whether the member loses only these messages.</summary>
+    public bool KeepsConnection { get; init; }
 }

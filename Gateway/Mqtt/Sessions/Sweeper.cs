@@ -20,8 +20,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Sweeps in a row in which a server must be out of reach. A route that is made again takes less.</summary>
     private const int LostSweeps = 3;
 
-    /// <summary>Sweeps in a row in which a connected client must have acknowledged nothing before its messages are dropped.</summary>
-    private const int StuckSweeps = 12;
+    /// <summary>Sweeps in a row that must find the same oldest message with a connected client: half a minute, and the time to store its progress.</summary>
+    private const int StuckSweeps = 14;
+
+    /// <summary>Most stretches in which the messages of a session are counted, since each takes two requests.</summary>
+    private const int MaxStretches = 8;
 
     /// <summary>Subjects that one request purges, while an old message keeps the log from being cut at its beginning.</summary>
     private const int PurgesAtOnce = 256;
@@ -99,7 +102,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             {
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
-                entry.Follow(former);
+                entry.Stall = former?.Floor == entry.Floor ? former.Stall : null;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -371,37 +374,49 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             return false;
         }
 
-        // Before the newest subscription began, its patterns would count messages that it does not want.
         var (record, max) = (stored.Record.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
-        var position = Math.Max(record.Position, record.Subscriptions.Max(static subscription => subscription.Since));
-        var count = await CountAsync(entry, position);
-        entry.StuckCount = count > max ? entry.StuckCount + 1 : 0;
         var isConnected = record.Server is not null || record.Share?.Members.Any(static member => member.Server is not null) == true;
-        if (count <= max || (isConnected && entry.StuckCount < StuckSweeps))
+        var holder = record.Share?.Members.FirstOrDefault(member => member.Taken.Contains(entry.Floor + 1));
+        var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
+        var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
+        var passed = openCount == 0 ? [] : await CountAsync(record, entry.Floor, until: record.Position);
+        var passedExcess = passed.Sum(static one => one.Count) - openCount - max;
+        if (waiting.Sum(static one => one.Count) <= max && passedExcess <= 0)
         {
-            return count <= max && (!isConnected || await LimitPassedAsync(entry, record, count));
+            entry.Stall?.Pause();
+            return true;
         }
 
-        // One member that hangs holds the log for all, so another gets its messages before any are dropped.
-        if (entry.Holder is null || entry.HandedOn is not null)
+        if (isConnected && !(entry.Stall ??= new()).Count(holder))
         {
-            await DropOldestAsync(entry, record, position, count, max);
+            return false;
         }
 
-        if (entry.Holder is { } member)
+        ulong? lastPassed = passedExcess > 0 ? await SkipAsync(passed, passedExcess) : null;
+        if (holder is not null)
         {
-            CountDisconnect(record, max, Dismiss(entry, member, last: ulong.MaxValue));
+            await LimitHolderAsync(entry, record, holder, waiting, lastPassed);
+        }
+        else
+        {
+            await (lastPassed is { } last ? DropPassedAsync(entry, record, last) : DropOldestAsync(entry, record, waiting));
         }
 
         return false;
     }
 
-    /// <summary>Brings the number of messages that wait after a position below the limit, unless the session has changed.</summary>
-    private async Task DropOldestAsync(Entry entry, SessionRecord record, ulong position, long count, int max)
+    /// <summary>Brings the number of waiting messages below the limit, unless it is within that or the session has changed.</summary>
+    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
     {
+        var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
+        if (count <= max)
+        {
+            return;
+        }
+
         // A tenth more, so that a session that stays away is not written at every sweep.
         var dropped = count - max + (max / 10);
-        position = await SkipAsync(entry, position, dropped);
+        var position = await SkipAsync(waiting, dropped);
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
 
         // The log keeps all that is behind a message which a member has given back.
@@ -414,62 +429,64 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
     }
 
-    /// <summary>
-    /// Ends the connection of a client that has acknowledged too many messages behind one that it leaves open, since the log keeps them all. That one is
-    /// dropped; that of a shared subscription only after one more member has had it. False if the session has to be looked at again.
-    /// </summary>
-    private async Task<bool> LimitPassedAsync(Entry entry, SessionRecord record, long waitingCount)
+    /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>
+    private async Task DropPassedAsync(Entry entry, SessionRecord record, ulong last)
     {
-        var (from, max) = (Math.Max(entry.Floor, record.Subscriptions.Max(static subscription => subscription.Since)), settings.Options.Mqtt.MaxWaiting);
-        var openCount = record.Share is null ? record.Sent.Length : entry.Holder is null ? 0 : record.Share.ListOpen().Count();
-        var passed = openCount == 0 || from >= record.Position ? 0 : await CountAsync(entry, from) - waitingCount - openCount;
-        entry.PassedCount = passed > max ? entry.PassedCount + 1 : 0;
-        if (entry.PassedCount < StuckSweeps)
-        {
-            return passed <= max;
-        }
-
-        var last = await SkipAsync(entry, from, passed - max);
         var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
-        if (entry.Holder is { } member)
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
         {
-            CountDisconnect(record, max, Dismiss(entry, member, last));
+            CountDisconnect(record, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
         }
-        else if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
-        {
-            CountDisconnect(record, max, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
-        }
-
-        return false;
 
         bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
     }
 
-    /// <summary>Disconnects a member. Drops its messages up to a sequence if an earlier member has left them open too, and returns their number.</summary>
-    private int Dismiss(Entry entry, MemberRecord member, ulong last)
-    {
-        ulong[] dropped = [.. member.Taken.Intersect(entry.HandedOn ?? []).Where(sequence => sequence <= last)];
-        shares.Dismiss(entry.Session.Record!.ClientId, new Dismissal(member.Id, Stays: true) { Dropped = dropped });
-        return dropped.Length;
-    }
-
-    private void CountDisconnect(SessionRecord record, int max, int droppedCount)
+    private void CountDisconnect(SessionRecord record, int droppedCount)
     {
         stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
-        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, droppedCount);
+        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, droppedCount);
     }
 
-    /// <summary>The number of messages for a session after a sequence.</summary>
-    private async Task<long> CountAsync(Entry entry, ulong after)
+    /// <summary>
+    /// Counts a session's messages between two sequences. The log may have messages for other sessions that are older than a subscription, so each stretch has
+    /// only the subscriptions of its beginning. If too many begin in between, some count from a later sequence, and the sum is too low.
+    /// </summary>
+    private async Task<List<Stretch>> CountAsync(SessionRecord record, ulong after, ulong until)
     {
-        var page = await stores.Log.Stream.ScanAsync(entry.Patterns, after, count: 1);
+        var begun = record.Subscriptions.Select(static one => one.Since).Where(since => since > after && since < until).Distinct().Order().ToList();
+        ulong[] bounds = [after, .. begun.Chunk(1 + (begun.Count / (MaxStretches - 1))).Select(static some => some[^1]), until];
+        var stretches = new List<Stretch>();
+        foreach (var (from, to) in bounds.Zip(bounds.Skip(1)))
+        {
+            var (patterns, _) = SessionSubscription.ReadingOf(record with { Subscriptions = Array.FindAll(record.Subscriptions, one => one.Since <= from) });
+            if (patterns.Length > 0 && from < to)
+            {
+                // In this order, a message that arrives between the requests lowers the count.
+                var count = await CountAsync(patterns, from) - (to == ulong.MaxValue ? 0 : await CountAsync(patterns, to));
+                stretches.Add(new Stretch(patterns, from, Math.Max(0, count)));
+            }
+        }
+
+        return stretches;
+    }
+
+    private async Task<long> CountAsync(string[] patterns, ulong after)
+    {
+        var page = await stores.Log.Stream.ScanAsync(patterns, after, count: 1);
         return page.Messages.Length + (long)page.PendingCount;
     }
 
-    /// <summary>The sequence of the last of so many messages for a session after a sequence.</summary>
-    private async Task<ulong> SkipAsync(Entry entry, ulong after, long count)
+    /// <summary>The sequence of the last of so many messages from the beginning of some stretches, which have at least as many.</summary>
+    private async Task<ulong> SkipAsync(List<Stretch> stretches, long count)
     {
-        while (count > 0 && await stores.Log.Stream.ScanAsync(entry.Patterns, after, count) is { Messages: [.., var last] } passed)
+        var index = 0;
+        for (; count > stretches[index].Count; index++)
+        {
+            count -= stretches[index].Count;
+        }
+
+        var (patterns, after, _) = stretches[index];
+        while (count > 0 && await stores.Log.Stream.ScanAsync(patterns, after, count) is { Messages: [.., var last] } passed)
         {
             (after, count) = (last.Sequence, count - passed.Messages.Length);
         }
@@ -490,6 +507,50 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     /// <summary>A subject of the log, with the number of its messages, and the sequence up to which no session waits for them.</summary>
     private sealed record LogSubject(string Name, long Count, ulong Floor);
+
+    /// <summary>A part of the log that begins after a sequence, with the number of its messages that match some patterns.</summary>
+    private sealed record Stretch(string[] Patterns, ulong After, long Count);
+
+    /// <summary>The time for which one message has stayed the oldest of a session with too many. Each member that gets it has the full time.</summary>
+    private sealed class Stall
+    {
+        /// <summary>Members that may have the message in turn. Without a limit, one that ends each connection would hold the log for ever.</summary>
+        private const int MaxHolders = 10;
+
+        private long? _holder;
+        private int _holderCount;
+        private int _sweepCount;
+        private bool _hasTimedOut;
+
+        /// <summary>The messages of the first member that had it.</summary>
+        public ulong[] FirstTaken { get; private set; } = [];
+
+        /// <summary>Whether the present client has had it for the full time.</summary>
+        public bool IsLate => _sweepCount >= StuckSweeps;
+
+        /// <summary>Whether a shared subscription tries no further member.</summary>
+        public bool IsGivenUp => (IsLate && _hasTimedOut) || _holderCount > MaxHolders;
+
+        /// <summary>Counts a sweep that finds too many messages; true if something is to be done.</summary>
+        /// <param name="holder">The member of a shared subscription that has the message; null for none.</param>
+        public bool Count(MemberRecord? holder)
+        {
+            _sweepCount = holder?.Id == _holder ? _sweepCount + 1 : 1;
+            if (holder is not null && holder.Id != _holder && ++_holderCount == 1)
+            {
+                FirstTaken = holder.Taken;
+            }
+
+            _holder = holder?.Id;
+            return IsLate || IsGivenUp;
+        }
+
+        /// <summary>Notes a sweep that finds the session within its limit.</summary>
+        public void Pause() => _sweepCount = 0;
+
+        /// <summary>Notes that a member's time is up, and begins it anew.</summary>
+        public void TimeOut() => (_sweepCount, _hasTimedOut) = (0, true);
+    }
 
     private sealed class Entry
     {
@@ -522,33 +583,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         public int LostCount { get; set; }
 
-        public int StuckCount { get; set; }
-
-        /// <summary>The member of a shared subscription that has its oldest open message; null for none.</summary>
-        public MemberRecord? Holder => Session.Record?.Share?.Members.FirstOrDefault(member => member.Taken.Contains(Floor + 1));
-
-        /// <summary>Sweeps in a row in which too many messages had passed the oldest open one.</summary>
-        public int PassedCount { get; set; }
-
-        /// <summary>The messages of the first member that has lost the oldest open one while too many were behind it; null if none has.</summary>
-        public ulong[]? HandedOn { get; private set; }
-
-        /// <summary>
-        /// Goes on counting if the oldest message is still the same. The second member to have it gets the full time, whether a sweeper has dismissed the
-        /// first or that has left. Later ones do not, or a message that ends each connection would hold the log for ever.
-        /// </summary>
-        public void Follow(Entry? former)
-        {
-            if (former?.Floor != Floor)
-            {
-                return;
-            }
-
-            (StuckCount, PassedCount, HandedOn) = (former.StuckCount, former.PassedCount, former.HandedOn);
-            if (HandedOn is null && StuckCount + PassedCount > 0 && former.Holder is { } first && first.Id != Holder?.Id)
-            {
-                (StuckCount, PassedCount, HandedOn) = (0, 0, first.Taken);
-            }
-        }
+        /// <summary>Null until a sweep has found too many messages behind this <see cref="Floor"/>.</summary>
+        public Stall? Stall { get; set; }
     }
 }

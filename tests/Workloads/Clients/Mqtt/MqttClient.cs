@@ -33,6 +33,9 @@ public sealed class MqttClient(World world, string name)
     /// <summary>Called for each message before it is acknowledged; once for one of QoS 2.</summary>
     public Action<MqttMessage>? Received { get; set; }
 
+    /// <summary>Picks the messages that it never acknowledges.</summary>
+    public Predicate<MqttMessage>? LeavesOpen { get; set; }
+
     /// <summary>Null between connections, and until CONNACK.</summary>
     public MqttConnection? Connection { get; private set; }
 
@@ -137,7 +140,7 @@ public sealed class MqttClient(World world, string name)
             Received?.Invoke(message);
         }
 
-        if (message.Qos == 0)
+        if (message.Qos == 0 || LeavesOpen?.Invoke(message) == true)
         {
             return;
         }

@@ -1,0 +1,232 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Mqtt;
+using Bayou.Workloads.Sites;
+using Bayou.Workloads.Stages;
+
+namespace Bayou.Workloads.Mqtt;
+
+/// <summary>
+/// Clients that take long over a message while more than <c>max_waiting</c> are behind it. One that is in time loses nothing, and none holds the log for
+/// ever. So low a limit would drop the messages of other workloads, so a world has this one only if it is named.
+/// </summary>
+public sealed class MqttLongJobsWorkload(World world) : Workload(world)
+{
+    private const int MaxWaiting = 20;
+
+    private MqttClient _publisher = null!;
+    private JetStreamClient _operator = null!;
+
+    public override double Share => 0;
+
+    public override bool Fits => World.Sites.Count == 1 && World.Slowness == 1;
+
+    public override void Configure()
+    {
+        World.Main.Settings.Block("mqtt")["max_waiting"] = MaxWaiting;
+        World.Main.Processes.ForEach(static server => server.Settings.Block("mqtt")["listen"] = server.ListenOf(Port.Mqtt));
+    }
+
+    public override async Task RunAsync()
+    {
+        (_publisher, _operator) = ((await ConnectAsync()).Client, ConnectJetStream(World.Main, World.Accounts[0].Owner, "operator"));
+        await Task.WhenAll(
+            TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
+            AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync());
+        Ledger.Count("mqtt: long jobs beyond max_waiting");
+    }
+
+    /// <summary>The job of a member that hangs has to wait until the other has finished its own.</summary>
+    private async Task TakeOverFromHungAsync()
+    {
+        var (hung, healthy, seconds) = (await JoinAsync("hung"), await JoinAsync("hung"), Random.Next(24, 30));
+        await PublishAsync("hung", 3 * MaxWaiting);
+        for (var jobs = 0; jobs < 4; jobs++)
+        {
+            await World.WaitAsync(seconds);
+            healthy.Client.HoldAcks(false);
+            healthy.Client.HoldAcks(true);
+        }
+
+        Check(!hung.IsConnected, "mqtt member that hangs: stays connected");
+        await FinishAsync(healthy, 3 * MaxWaiting, "mqtt member that takes over from one that hangs");
+    }
+
+    /// <summary>Two members leave in the middle of a job, as when their servers restart in turn.</summary>
+    private async Task HandOnTwiceAsync()
+    {
+        var holder = await BeginPassedJobAsync("rolling");
+        foreach (var seconds in (int[])[Random.Next(10, 25), Random.Next(20, 25)])
+        {
+            var next = await JoinAsync("rolling");
+            await World.WaitAsync(seconds);
+            holder.Leave();
+            holder = next;
+        }
+
+        await JoinAsync("rolling");
+        await World.WaitAsync(Random.Next(25, 30));
+        await FinishAsync(holder, 1, "mqtt member that is the third to have a job");
+    }
+
+    /// <summary>The shared subscription would end with the connection of its only member.</summary>
+    private async Task WorkAloneAsync()
+    {
+        var worker = await JoinAsync("alone");
+        await PublishAsync("alone", MaxWaiting + 2);
+        await World.WaitAsync(Random.Next(40, 100));
+        await FinishAsync(worker, 1 + (MaxWaiting * 9 / 10), "mqtt member that is alone with too many messages");
+    }
+
+    private async Task StayBehindAloneAsync()
+    {
+        var worker = await BeginPassedJobAsync("behind");
+        await PublishAsync("behind", MaxWaiting / 2);
+        await World.WaitAsync(90);
+        Check(await CountInLogAsync("behind") <= MaxWaiting / 2, "mqtt member that is alone with a job that others have passed: holds the log");
+        await FinishAsync(worker, 1 + (MaxWaiting / 2), "mqtt member that is alone with a job that others have passed");
+    }
+
+    /// <summary>No member lives long enough for its time to be up.</summary>
+    private async Task EndEachConnectionAsync()
+    {
+        var holder = await BeginPassedJobAsync("fatal");
+        for (var count = 0; count < 16; count++)
+        {
+            var next = await JoinAsync("fatal");
+            await World.WaitAsync(Random.Next(4, 8));
+            holder.Leave();
+            holder = next;
+        }
+
+        Check(await CountInLogAsync("fatal") == 0, "mqtt message that ends each connection: holds the log");
+        holder.Leave();
+    }
+
+    /// <summary>The later messages come by a filter that is neither the oldest nor the newest.</summary>
+    private async Task AddFiltersAsync(string name, int window)
+    {
+        var device = await ConnectAsync(window);
+        device.Client.LeavesOpen = message => message.Topic == $"{name}/open";
+        await SubscribeAsync(device, $"{name}/open");
+        await PublishAsync($"{name}/open", 1);
+        await SubscribeAsync(device, $"{name}/later");
+        for (var count = 0; count < 30 && device.IsConnected; count++)
+        {
+            await PublishAsync($"{name}/later", MaxWaiting / 4);
+            await SubscribeAsync(device, $"{name}/{count}");
+            await World.WaitAsync(2);
+        }
+
+        Check(!device.IsConnected, $"mqtt device that keeps adding filters: is not limited in its {name} messages");
+    }
+
+    /// <summary>The log has the earlier messages of a new filter for other sessions.</summary>
+    private async Task SubscribeToOldAsync()
+    {
+        var device = await ConnectAsync();
+        device.Client.HoldAcks(true);
+        await SubscribeAsync(device, "job");
+        await PublishAsync("job", 2);
+        foreach (var topic in (string[])["old/1", "old/2"])
+        {
+            var other = await ConnectAsync();
+            other.Client.HoldAcks(true);
+            await SubscribeAsync(other, topic);
+            await PublishAsync(topic, MaxWaiting);
+        }
+
+        await SubscribeAsync(device, "old/+");
+        await World.WaitAsync(60);
+        await FinishAsync(device, 2, "mqtt device whose new filter matches earlier messages");
+    }
+
+    /// <summary>Returns the only member, which has a job that too many others have passed.</summary>
+    private async Task<Worker> BeginPassedJobAsync(string topic)
+    {
+        var holder = await JoinAsync(topic);
+        await PublishAsync(topic, 1);
+        var quick = await JoinAsync(topic);
+        quick.Client.HoldAcks(false);
+        await PublishAsync(topic, 2 * MaxWaiting);
+        await World.EventuallyAsync(() => Task.FromResult(quick.Count == 2 * MaxWaiting));
+        quick.Leave();
+        return holder;
+    }
+
+    /// <summary>Lets a client acknowledge all at once. It must still be connected, and get so many messages.</summary>
+    private async Task FinishAsync(Worker worker, int count, string role)
+    {
+        worker.Client.HoldAcks(false);
+        await World.WaitAsync(5);
+        Check(worker.IsConnected, $"{role}: is disconnected");
+        Check(worker.Count >= count, $"{role}: loses messages", $"{worker.Client.Name} has {worker.Count} of {count}");
+    }
+
+    private void Check(bool holds, string symptom, string details = "")
+    {
+        if (!holds)
+        {
+            Ledger.Report(symptom, details);
+        }
+    }
+
+    private async Task<int> CountInLogAsync(string subject) =>
+        (int?)(await _operator.RequireAsync("STREAM.INFO.$MQTT_log", new JsonObject { ["subjects_filter"] = subject }))["state"]!["subjects"]?[subject] ?? 0;
+
+    private async Task PublishAsync(string topic, int count)
+    {
+        var answered = 0;
+        for (var number = 0; number < count; number++)
+        {
+            _publisher.Publish(new(new MqttMessage(topic, [], Qos: 1)) { Answered = _ => answered++ });
+        }
+
+        await World.EventuallyAsync(() => Task.FromResult(answered == count));
+    }
+
+    /// <summary>Adds a member that takes one job at a time, and acknowledges none until it is told to.</summary>
+    private async Task<Worker> JoinAsync(string topic)
+    {
+        var worker = await ConnectAsync();
+        worker.Client.HoldAcks(true);
+        await SubscribeAsync(worker, $"$share/workers/{topic}");
+        return worker;
+    }
+
+    private async Task SubscribeAsync(Worker worker, string filter)
+    {
+        if (worker.Client.Connection is { } connection)
+        {
+            var answered = new TaskCompletionSource();
+            worker.Client.Subscribe(new MqttFilter(filter, Qos: 1), identifier: 0, _ => answered.SetResult());
+            await World.InTimeAsync(Task.WhenAny(answered.Task, connection.Ended), World.Patience);
+        }
+    }
+
+    private async Task<Worker> ConnectAsync(int window = 1)
+    {
+        var (worker, server) = (new Worker(new MqttClient(World, NewClientName("worker"))), Random.Pick(World.Main.Processes));
+        worker.Client.Received = _ => worker.Count++;
+        await World.EventuallyAsync(async () =>
+        {
+            var hello = new MqttHello(worker.Client.Name, World.Accounts[0].Owner, IsVersion5: true) { KeepAlive = 0, ReceiveMaximum = window };
+            var connection = await worker.Client.DialAsync(server, () => hello);
+            await World.EventuallyAsync(() => Task.FromResult(worker.IsConnected || connection is not { EndedAt: null }));
+            return worker.IsConnected;
+        });
+        return worker;
+    }
+
+    private sealed class Worker(MqttClient client)
+    {
+        public MqttClient Client => client;
+
+        /// <summary>The messages that it has got.</summary>
+        public int Count { get; set; }
+
+        public bool IsConnected => client.Connection is not null;
+
+        public void Leave() => client.Connection?.End(Ending.Goodbye);
+    }
+}
