@@ -40,8 +40,11 @@ internal sealed partial class RetainedMessages
 
     private readonly MqttStream _stream;
     private readonly TimeProvider _time;
-    private readonly Func<Task>? _storedElsewhere;
     private readonly SharedCall<ulong> _end;
+
+    /// <summary>The end without a wait for other servers. A later value that is stored during such a wait would pass for an older one.</summary>
+    private readonly SharedCall<ulong> _localEnd;
+
     private readonly SharedCall<bool> _settle;
 
     /// <summary>The senders of <see cref="AddDispatched"/> since they were last waited for. Weak, since that may never happen again.</summary>
@@ -50,8 +53,11 @@ internal sealed partial class RetainedMessages
     /// <param name="stream">The stream.</param>
     /// <param name="time">The clock.</param>
     /// <param name="storedElsewhere">Waits for <see cref="WhenDispatchedAreStoredAsync"/> at the other servers.</param>
-    public RetainedMessages(MqttStream stream, TimeProvider time, Func<Task>? storedElsewhere = null) =>
-        (_stream, _time, _storedElsewhere, _end, _settle) = (stream, time, storedElsewhere, new(ReadSettledEndAsync), new(SettleAsync));
+    public RetainedMessages(MqttStream stream, TimeProvider time, Func<Task>? storedElsewhere = null)
+    {
+        (_stream, _time, _settle) = (stream, time, new(SettleAsync));
+        (_end, _localEnd) = (new(() => ReadSettledEndAsync(storedElsewhere)), new(() => ReadSettledEndAsync(storedElsewhere: null)));
+    }
 
     /// <summary>Held from the dispatch of a message to its <see cref="AddDispatched"/>, or a subscription that begins in between would miss both.</summary>
     public Lock DispatchGate { get; } = new();
@@ -98,7 +104,7 @@ internal sealed partial class RetainedMessages
     {
         try
         {
-            return new HeldSince(await ReadEndAsync(), now);
+            return new HeldSince(await _localEnd.CallAsync(), now);
         }
         catch (Exception exception) when (exception.IsFailedCall() || exception is MqttException)
         {
@@ -204,9 +210,9 @@ internal sealed partial class RetainedMessages
         }
     }
 
-    private async Task<ulong> ReadSettledEndAsync()
+    private async Task<ulong> ReadSettledEndAsync(Func<Task>? storedElsewhere)
     {
-        await Task.WhenAll(WhenDispatchedAreStoredAsync(), _storedElsewhere?.Invoke() ?? Task.CompletedTask);
+        await Task.WhenAll(WhenDispatchedAreStoredAsync(), storedElsewhere?.Invoke() ?? Task.CompletedTask);
         return (await _stream.InspectAsync(new StreamQuestion())).LastSequence;
     }
 

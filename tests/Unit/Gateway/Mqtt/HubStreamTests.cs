@@ -89,6 +89,20 @@ public sealed class HubStreamTests : IDisposable
         Assert.NotNull(await retained.RenewAsync(held, new HeldSince(End: 0, DateTimeOffset.UnixEpoch)));
     }
 
+    /// <summary>A value that is stored while a silent server is waited for would pass for an older one, and be replaced.</summary>
+    [Fact]
+    public async Task RetainedMessageThatWaits_NotesTheEnd_WithoutWaitingForOtherServers()
+    {
+        var last = 1;
+        Answer("$JS.hub.API.>", _ => $$"""
+            { "created": "1970-01-01T00:00:00Z", "state": { "messages": 1, "bytes": 1, "first_seq": 1, "last_seq": {{last}} } }
+            """);
+        var retained = new RetainedMessages(_stream, _time, storedElsewhere: () => Task.FromResult(++last));
+
+        Assert.Equal(1UL, (await retained.MarkAsync(DateTimeOffset.UnixEpoch))?.End);
+        Assert.Equal(2UL, await retained.ReadEndAsync());
+    }
+
     /// <summary>The other value is stored at once, or has waited too. At the size limit it has no room for a further header.</summary>
     [Theory, InlineData(null, false), InlineData(1, false), InlineData(-1, true)]
     public async Task RetainedMessageThatWaits_IsGivenUpOnlyForALaterValue_AlsoOneAtTheSizeLimit(int? otherTicks, bool isKept)
