@@ -35,6 +35,9 @@ public sealed class ConnectionPermissions : IPublishRights
     public bool AllowPublish(ReadOnlySpan<byte> subject) =>
         _publish is null || _publish.Allow(subject) || (_replies is not null && _replies.TryTake(subject));
 
+    /// <summary>As <see cref="AllowPublish"/>, but does not use up the right to answer a request.</summary>
+    public bool WouldAllowPublish(ReadOnlySpan<byte> subject) => _publish is null || _publish.Allow(subject) || _replies?.Has(subject) == true;
+
     /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
 

@@ -61,6 +61,15 @@ internal sealed class ExpectedReplies(ResponsePermission permission, TimeProvide
         }
     }
 
+    /// <summary>As <see cref="TryTake"/>, but counts no reply.</summary>
+    public bool Has(ReadOnlySpan<byte> subject)
+    {
+        lock (_gate)
+        {
+            return Find(subject) is { } found && !HasExpired(found.Value);
+        }
+    }
+
     private LinkedListNode<Reply>? Find(ReadOnlySpan<byte> subject) =>
         _bySubject.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(subject, out var found) ? found : null;
 

@@ -13,6 +13,9 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
 {
     private static readonly byte[] Value = "new"u8.ToArray();
 
+    /// <summary>A user that may publish nothing but answers.</summary>
+    private Login? _responder;
+
     public override double Share => 0;
 
     public override bool Fits => World.Sites is [{ Servers.Count: 3 }] && World.HasAccounts && World.Slowness == 1;
@@ -22,6 +25,7 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
     public override void Configure()
     {
         MqttSite.TurnOn(this, World.Main);
+        _responder = World.Accounts[0].AddUser("responder", new JsonObject { ["allow_responses"] = true });
         World.Accounts[0].Settings.Block("mappings").Merge(new JsonObject
         {
             ["weighted.*"] = new JsonArray(
@@ -38,6 +42,8 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
         var readers = await Task.WhenAll(servers.Select(server => ConnectAsync(server, will: null)));
         var programs = servers.Select(server => Connect(() => [server], Owner, "program")).ToList();
         var device = await ConnectAsync(servers[1], will: null);
+        var responder = Connect(() => [servers[0]], _responder!, "responder");
+        await CheckDeniedAsync(responder, programs[0]);
         for (var round = 0; await PauseAsync(0.1); round++)
         {
             var (level, qos, way) = ($"value{round}", Random.Next(2), round % 3);
@@ -54,6 +60,7 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
             }
         }
 
+        await CheckAnswerAsync(responder, programs[0]);
         if (Step($"pauses {servers[0]}") && servers[0].TryHold())
         {
             await CheckSilenceAsync(servers[0], readers[1]);
@@ -86,6 +93,29 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
         await World.InTimeAsync(served.Task, TimeSpan.FromSeconds(5));
         missing.ForEach(reader => Ledger.Report(symptom, $"{reader.Name} at {reader.Connection?.Server} lacks {level}"));
         Ledger.Count("mqtt: retained values that meet new subscriptions");
+    }
+
+    /// <summary>A server that has announced itself to the others is asked by each of their subscriptions.</summary>
+    private async Task CheckDeniedAsync(NatsClient denied, NatsClient watcher)
+    {
+        using var watching = watcher.Subscribe(
+            "$MQTT.server.values.>", _ => Ledger.Report("mqtt retained value that is denied: makes the servers ask each other", denied.Name));
+        await World.EventuallyAsync(watcher.FlushAsync);
+        await World.EventuallyAsync(denied.FlushAsync);
+        denied.Publish("plain.denied", Value, HeadersOf(qos: 0));
+        await World.EventuallyAsync(denied.FlushAsync);
+        await World.EventuallyAsync(watcher.FlushAsync);
+    }
+
+    /// <summary>The right to answer a request holds once, so no earlier look at it may use it up.</summary>
+    private async Task CheckAnswerAsync(NatsClient responder, NatsClient asker)
+    {
+        using var serving = responder.Subscribe("question", request => responder.Publish(request.ReplyTo!, Value, HeadersOf(qos: 0)));
+        await World.EventuallyAsync(responder.FlushAsync);
+        if (await asker.RequestAsync("question", []) is null)
+        {
+            Ledger.Report("mqtt retained value that answers a request: is denied", responder.Name);
+        }
     }
 
     /// <summary>Only the first subscriptions may wait for a server that is silent, and for new leaders.</summary>
