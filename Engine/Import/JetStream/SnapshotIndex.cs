@@ -77,9 +77,12 @@ public sealed class SnapshotIndex
                     subjects.Remove(name);
                 }
             });
+
+            // A limit of the stream or a rollup of all may have removed the first messages for one that the blocks lack.
+            var mayLackCause = limits.DropsOldest || (limits.AllowsRollups && _index.Messages > 0 && _index.FirstSequence > last);
             foreach (var (sequence, _) in subjects.Values.SelectMany(static subject => subject.Doubtful))
             {
-                if (sequence >= _index.FirstSequence || !limits.DropsOldest)
+                if (sequence >= _index.FirstSequence || !mayLackCause)
                 {
                     _certain.Add(sequence);
                 }

@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Shared.Loading;
 using Bayou.Import.Blocks;
+using Bayou.Import.JetStream;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;
@@ -70,6 +71,21 @@ public sealed class BackupTests
     [InlineData(OfOldWorkQueue, 6UL)]
     public void MessagesThatOnlyAnIndexCallsDeleted_StayDeleted(string backup, ulong last) =>
         Assert.Equal([1, last], new StreamBackupReader(new MemoryStream(Bytes(backup))).ReadMessages(first: 1).Select(static message => message.Sequence));
+
+    /// <summary>The index is by nats-server 2.14.5, after message 3 has replaced all others with <c>Nats-Rollup: all</c>. The block lacks that one.</summary>
+    [Fact]
+    public void RollupOfAllThatTheBlocksLack_LeavesTheMessagesBeforeIt()
+    {
+        using var block = new MemoryStream();
+        NatsBlockFormat.Write(block, new StoredMessage(1, 1, "a", [], []), new HighwayHash("S-1"));
+        NatsBlockFormat.Write(block, new StoredMessage(2, 2, "b", [], []), new HighwayHash("S-1"));
+        var index = new SnapshotIndex();
+        index.Add("msgs/index.db", Convert.FromBase64String("CwQBQgOi0t6uwf7h9jEDotLersH+4fYxAQFjAQEBAQFCAwADAAAAAAGCjIDZBai9KyqEKQuvIenX"), "S");
+
+        index.Compare(last: 2, [("msgs/1.blk", block.ToArray())], new SnapshotLimits(MaxPerSubject: 1, AllowsRollups: true, DropsOldest: false));
+
+        Assert.Empty(Array.FindAll<ulong>([1, 2], index.FindDeleted("msgs/1.blk")));
+    }
 
     /// <summary>nats-server writes the index last, so it may know of a newer value that the blocks of the backup lack: here message 4, of the key z.</summary>
     /// <param name="key">The key of messages 2 and 3.</param>
