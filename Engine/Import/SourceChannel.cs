@@ -61,7 +61,8 @@ public sealed class SourceChannel
         if (last < LastOfSnapshot)
         {
             report(new Damage(
-                Name, 0, $"its messages end at {last}, and the Raft snapshot knows of messages up to {LastOfSnapshot}. Another node may have them"));
+                Name, 0, $"its messages end at {last}, and the Raft snapshot knows of messages up to {LastOfSnapshot}. Another node may have them; "
+                    + "if they have expired, --skip-damaged loses nothing"));
         }
 
         // The Raft log reached the disk before the files did, so it may have newer messages.

@@ -6,7 +6,7 @@ namespace Bayou.Import.Cluster;
 /// <summary>Rebuilds the state of one channel by applying the commands of a Raft log as the server did.</summary>
 internal sealed class ChannelHistory(ulong lastStored)
 {
-    private const int SequenceStart = 3;
+    private const int NewOnly = 0, LastReceived = 1, SequenceStart = 3;
 
     private readonly List<ChannelMessage> _messages = [];
 
@@ -81,7 +81,13 @@ internal sealed class ChannelHistory(ulong lastStored)
 
         // A member that joins a group starts at the group's position. A start beyond the end means the next message.
         var joins = isQueue && Subscriptions.Find(known => IsSameGroup(known.State, state)) is not null;
-        var start = !joins && request.StartPosition == SequenceStart ? request.StartSequence : 0;
+        var start = joins ? 0 : request.StartPosition switch
+        {
+            NewOnly => LastSequence + 1,
+            LastReceived => LastSequence,
+            SequenceStart => request.StartSequence,
+            _ => 0UL,
+        };
         state.LastSent = Math.Min(Math.Max(start, 1) - 1, LastSequence);
         Subscriptions.Create(state);
     }

@@ -223,6 +223,18 @@ public sealed class ClusterHistoryTests : IDisposable
         Assert.Equal(3UL, Assert.Single(SubscriptionsOf("foo")).LastSent);
     }
 
+    [Theory]
+    [InlineData(0, 3UL)] // New messages only.
+    [InlineData(1, 2UL)] // From the last one.
+    [InlineData(4, 0UL)] // From the first one.
+    public void DurableThatHasGotNothingYet_BeginsWhereItAskedTo(int position, ulong lastSent)
+    {
+        Connect("a");
+        Publish("foo", 1, 2, 3);
+        Subscribe("a", durable: "d", start: 0, position: position);
+        Assert.Equal(lastSent, Assert.Single(SubscriptionsOf("foo")).LastSent);
+    }
+
     /// <summary>A snapshot marks the last member of a durable group by the lack of a client, and not as closed.</summary>
     [Fact]
     public void OfflineGroupOfASnapshot_IsResumed_AndCanBeUnsubscribed()
@@ -328,7 +340,7 @@ public sealed class ClusterHistoryTests : IDisposable
     private void Disconnect(string client) =>
         _operations.Add(new RaftOperation { Type = RaftOperation.Types.Type.Disconnect, Disconnect = new ClientDelete { Id = client } });
 
-    private void Subscribe(string client, string durable = "", string queue = "", ulong start = 1)
+    private void Subscribe(string client, string durable = "", string queue = "", ulong start = 1, int position = SequenceStart)
     {
         var id = _nextId++;
         _operations.Add(new RaftOperation
@@ -341,7 +353,7 @@ public sealed class ClusterHistoryTests : IDisposable
                 Request = new SubscriptionRequest
                 {
                     ClientId = client, Channel = "foo", DurableName = durable, QueueGroup = queue, Inbox = $"in.{id}",
-                    MaxInFlight = 4, AckWaitSeconds = 30, StartPosition = SequenceStart, StartSequence = start,
+                    MaxInFlight = 4, AckWaitSeconds = 30, StartPosition = position, StartSequence = start,
                 },
             },
         });
