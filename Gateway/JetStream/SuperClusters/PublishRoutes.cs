@@ -110,7 +110,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     {
         // An imported message is routed in its own account, and only a client's or a leaf's server sends to other clusters.
         if (message.IsCaptured || message.Publisher is { Kind: not (ConnectionKind.Client or ConnectionKind.Leaf) }
-            || calls.FindApart(route.Entry.Home) is not { } home)
+            || calls.FindApart(route.Entry.Home) is not { } home || !home.GetsMessagesOf(message.Publisher))
         {
             return false;
         }

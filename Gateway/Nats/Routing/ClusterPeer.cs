@@ -53,6 +53,9 @@ public abstract class ClusterPeer : PacedPeer
     /// <summary>Whether the other cluster has announced exactly this pattern, and gets its messages. Only an outbound connection knows.</summary>
     public bool HasAnnounced(SubjectRouter account, ReadOnlySpan<byte> pattern) => Subscriptions.Contains(account.Account, pattern);
 
+    /// <summary>Whether messages of this publisher go to the other cluster at all. Those of a hub do not.</summary>
+    public bool GetsMessagesOf(IPublisher? publisher) => publisher is not Peer peer || peer.ForwardsTo(this);
+
     /// <summary>The lines that begin the interest in an account. A nats-server drops plain interest that comes before them.</summary>
     internal byte[] OpeningOf(byte[] account)
     {

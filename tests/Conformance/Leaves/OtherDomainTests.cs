@@ -8,6 +8,8 @@ namespace Bayou.Conformance.Leaves;
 [Trait("Stage", "extended")]
 public sealed class OtherDomainTests : Sites
 {
+    private const string Accounts = "accounts { SYS { } }\nsystem_account: SYS";
+
     [Theory, InlineData("limits"), InlineData("workqueue")]
     public async Task A_stream_of_a_region_with_another_domain_is_copied(string retention)
     {
@@ -15,6 +17,19 @@ public sealed class OtherDomainTests : Sites
         await Task.WhenAll(regions.Select(region => region.StartAsync(region.JetStream(region.Name) + region.Region(regions))));
 
         await CopyAsync(regions[0], regions[1], retention);
+    }
+
+    [Fact]
+    public async Task Leaves_below_two_regions_without_JetStream_copy_each_others_streams()
+    {
+        var (regions, leaves) = (Add("Bn", "region"), Add("nn", "leaf"));
+        await Task.WhenAll(regions.Select(region =>
+            region.StartAsync(region.Region(regions) + $"leafnodes {{ {region.Listen} }}\n{Accounts}")));
+        await Task.WhenAll(leaves.Zip(regions, static (leaf, hub) =>
+            leaf.StartAsync(leaf.JetStream(leaf.Name) + $"leafnodes {{ remotes: [ {{ url: {hub.Url()} }} ] }}")));
+
+        await CopyAsync(leaves[0], leaves[1], "limits");
+        await CopyAsync(leaves[1], leaves[0], "limits");
     }
 
     [Fact]
@@ -35,6 +50,27 @@ public sealed class OtherDomainTests : Sites
         var kept = JsonElement.Parse((await client.RequestAsync("$KV.B.key", [])).Payload);
         Assert.Equal(10008, kept.GetProperty("error").GetProperty("err_code").GetInt32());
         await near.Process.WaitForLogAsync("$JS.API.META.FORGET.region1");
+    }
+
+    [Fact]
+    public async Task A_hub_whose_publish_does_not_pass_to_the_region_with_another_domain_is_told_so()
+    {
+        var (regions, hub) = (Add("BB", "region"), Add('B', "hub"));
+        var (near, far) = (regions[0], regions[1]);
+        await Task.WhenAll(
+            hub.StartAsync($"leafnodes {{ {hub.Listen} }}"),
+            near.StartAsync(near.JetStream(domain: null) + near.Region(regions) + $"leafnodes {{ remotes: [ {{ url: {hub.Url()} }} ] }}\n{Accounts}"),
+            far.StartAsync(far.JetStream(domain: null) + far.Region(regions) + Accounts));
+        var (client, above) = (await near.ConnectAsync(), await hub.ConnectAsync());
+        await Site.AskAsync(client, "$JS.API.STREAM.CREATE.ORDERS", """{"name":"ORDERS","subjects":["orders.>"],"placement":{"cluster":"region1"}}""");
+        await far.KillAsync();
+        await far.StartAsync(far.JetStream("apart") + far.Region(regions) + Accounts);
+        await Site.AskAsync(client, "orders.new");
+        await Site.SettleAsync(above, client);
+
+        var answer = JsonElement.Parse((await above.RequestAsync("orders.new", [])).Payload);
+
+        Assert.Equal(10008, answer.GetProperty("error").GetProperty("err_code").GetInt32());
     }
 
     private static async Task CopyAsync(Site origin, Site copy, string retention)
