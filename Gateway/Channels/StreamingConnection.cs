@@ -12,6 +12,9 @@ namespace Bayou.Gateway.Channels;
 /// </summary>
 public sealed class StreamingConnection : IOpenRequests
 {
+    /// <summary>A client that adds fewer open publishes in a fifth of its time would not fill the window of a client library, which has thousands.</summary>
+    private const int FastClientPublishes = 1000;
+
     /// <summary>A client that has sent nothing for this long and still lacks an answer is taken to be waiting for that answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
@@ -231,9 +234,20 @@ public sealed class StreamingConnection : IOpenRequests
         var isWaiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var silence = time.CreateTimer(_ => OnSilence(), state: null, Silence, Timeout.InfiniteTimeSpan);
         await using var end = time.CreateTimer(_ => isWaiting.TrySetResult(), state: null, timeout, Timeout.InfiniteTimeSpan);
+        var before = Interlocked.Read(ref _issued);
+        await using var pace = time.CreateTimer(_ => JudgePace(), state: null, timeout / 5, Timeout.InfiniteTimeSpan);
         Volatile.Write(ref _issuing, () => silence.Change(Silence, Timeout.InfiniteTimeSpan));
         await isWaiting.Task;
         Volatile.Write(ref _issuing, null);
+
+        // A client that sends at a steady rate never waits, and would only stand still for the rest of the time.
+        void JudgePace()
+        {
+            if (Interlocked.Read(ref _issued) - before is > 1 and < FastClientPublishes)
+            {
+                isWaiting.TrySetResult();
+            }
+        }
 
         void OnSilence()
         {

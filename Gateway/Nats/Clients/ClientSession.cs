@@ -313,6 +313,6 @@ public interface IOpenRequests
     /// <summary>Completes once every request received so far is answered or abandoned.</summary>
     Task WhenAnsweredAsync();
 
-    /// <summary>Completes when the client is idle waiting for an answer, or seems to make no requests; at the latest when the time is up.</summary>
+    /// <summary>Completes when the client is idle waiting for an answer, makes no requests or will never wait; at the latest when the time is up.</summary>
     Task WhenWaitingAsync(TimeSpan timeout, TimeProvider time);
 }
