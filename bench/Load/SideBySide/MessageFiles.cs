@@ -36,7 +36,9 @@ public sealed partial class MessageFiles(string folder)
     private static void Use(string path, Func<int, int> call)
     {
         var file = Open(path, ReadOnly);
-        if (file < 0 || (call(file) | Close(file)) != 0)
+
+        // The server removes the files of the warm-up's stream in its own time.
+        if (file < 0 ? File.Exists(path) : (call(file) | Close(file)) != 0)
         {
             throw new LoadException($"{path} cannot be dropped from the page cache.");
         }
