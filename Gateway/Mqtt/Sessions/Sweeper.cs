@@ -548,7 +548,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         /// <summary>Notes a sweep that finds the session within its limit.</summary>
         public void Pause() => _sweepCount = 0;
 
-        /// <summary>Notes that a member's time is up, and begins it anew.</summary>
+        /// <summary>Notes that a member's time is up, and starts that time again.</summary>
         public void TimeOut() => (_sweepCount, _hasTimedOut) = (0, true);
     }
 

@@ -118,7 +118,7 @@ public sealed record ConsumerQuery : IAccountQuery, IAccountRequest
 
     public required string Consumer { get; init; }
 
-    /// <summary>Of its readers, only the clients of this account.</summary>
+    /// <summary>Limits the readers to the clients of this account.</summary>
     public string? Account { get; init; }
 
     IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream), Account = account.Name };
