@@ -81,13 +81,20 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         }
         else if (MembershipPlan.Next(node.ConfState, wanted.Voters, wanted.Learners, IsCaughtUp) is { } change)
         {
-            node.ProposeConfChange(change);
+            if (!change.Steps.Any(LetsGoOfSource))
+            {
+                node.ProposeConfChange(change);
+            }
         }
         else if (wanted.Leaving.Count > 0 && wanted.AreMet(node.ConfState) && _reportTicks++ % ReportTicks == 0)
         {
             replica.Settled(replica.Group, wanted.Leaving);
         }
     }
+
+    /// <summary>Whether a step removes a voter from which this replica may yet mend its segments. It could be the last one that has those messages.</summary>
+    private bool LetsGoOfSource(ConfChangeStep step) => step.Kind == ConfChangeKind.Remove && replica.Messages is { Faults.Count: > 0 }
+        && step.Replica != node.Id && node.ConfState.Voters.Contains(step.Replica) && services.Liveness.IsAlive(new ReplicaId(step.Replica).Silo);
 
     private bool IsCaughtUp(ulong id)
     {

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Links;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -143,13 +144,45 @@ public sealed class LostAndDamagedTests
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         var (holders, _) = await LoseAsync(cluster, "W");
-        var disk = cluster.DiskOf(holders[1]);
-        var folder = $"seg/{Assert.Single(disk.List("seg"))}";
-        disk.Delete($"{folder}/{disk.List(folder).Single(static name => name.EndsWith(".seg", StringComparison.Ordinal))}");
+        LoseSegment(cluster, holders[1]);
         await RestartAsync(cluster, holders[1..]);
 
         Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[1])).Warnings[0], StringComparison.Ordinal);
         await cluster.WarnsAsync("The only copy of stream S is damaged");
+    }
+
+    [Fact]
+    public async Task StreamThatShrinksToADamagedReplica_KeepsTheOtherUntilThatIsMended()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2);
+        await cluster.RaiseAsync(FormatLevels.Resizing);
+        await LoseAsync(cluster, "W");
+        LoseSegment(cluster, "s0");
+
+        // The repair takes long, as that of a large stream does.
+        cluster.LostLane = PeerLane.Bulk;
+        await cluster.RestoreAsync();
+        var damaged = cluster.Named("s0");
+        await MemoryCluster.InsistAsync(async () => damaged.Host.AbsentPeers.Count == 0
+            && (await damaged.Host.Metadata.ResizeStreamAsync(ClusterOperator.Settings("S", replicas: 1), damaged.Host.Life.Silo)).Error is null);
+        await MemoryCluster.UntilAsync(() => damaged["S"].IsLeading);
+
+        // The leader looks at the wanted members once in each of its ticks.
+        var (replica, looks) = (damaged["S"].Replica, 0);
+        var wanted = replica.WantedMembers;
+        await replica.QueryAsync(() => replica.WantedMembers = () => Interlocked.Increment(ref looks) > 0 ? wanted() : null);
+        await MemoryCluster.UntilAsync(() => Volatile.Read(ref looks) > 50 || replica.IsAlone);
+        Assert.False(replica.IsAlone);
+
+        cluster.LostLane = null;
+        await MemoryCluster.UntilAsync(() => replica is { IsAlone: true, IsDamaged: false });
+    }
+
+    private static void LoseSegment(MemoryCluster cluster, string server)
+    {
+        var disk = cluster.DiskOf(server);
+        var folder = $"seg/{Assert.Single(disk.List("seg"))}";
+        disk.Delete($"{folder}/{disk.List(folder).Single(static name => name.EndsWith(".seg", StringComparison.Ordinal))}");
     }
 
     /// <summary>Starts three servers with a stream that may not be on the last one.</summary>
