@@ -300,11 +300,6 @@ internal sealed class FormationDriver(
         }
 
         var bearer = _metadata.Machine.Silos.BearerOf(asker.Name);
-        if (bearer != SiloNumber.None && (services.Liveness.IsAlive(bearer) || bearer == services.Peers.Current.Own))
-        {
-            return $"for the other server that is called {asker.Name} to stop";
-        }
-
         if (bearer != SiloNumber.None && _replacements!.FindObstacle(bearer) is { } obstacle)
         {
             return obstacle;

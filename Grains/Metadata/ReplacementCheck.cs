@@ -48,8 +48,15 @@ internal sealed class ReplacementCheck(
             return objection;
         }
 
-        // An earlier release would not answer.
+        // A silo that has only just started would find no witness, and propose the replacement as soon as it hears a leader.
         var known = services.Peers.Current;
+        if (!metadata.Replica.ReachesMajority)
+        {
+            return $"for a majority of the cluster, which {known.OwnName} does not hear. Start the other servers, or this one with the directory that "
+                + $"{known.NameOf(member)} had before. If those are lost for good, \"bayou recover\" makes {known.OwnName} a cluster of its own";
+        }
+
+        // An earlier release would not answer.
         var witnesses = known.Silos.Keys
             .Where(silo => silo != known.Own && services.Liveness.IsAlive(silo) && !(services.Level.KnownBy(silo) < FormatLevels.Replacements))
             .Order().ToList();
@@ -91,6 +98,11 @@ internal sealed class ReplacementCheck(
     {
         var entry = metadata.Machine.Silos.All[member];
         var name = entry.Identity.Name;
+        if (member == services.Peers.Current.Own || services.Liveness.IsAlive(member))
+        {
+            return $"for the other server that is called {name} to stop";
+        }
+
         if (entry.IsLeaving)
         {
             return $"for the removal of the former server {name} to end";
