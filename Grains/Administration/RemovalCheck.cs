@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata;
+using Bayou.Records;
 using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.Administration;
@@ -25,7 +26,11 @@ internal static class RemovalCheck
     {
         var before = known.Metadata;
         var name = known.NameOf(silo);
-        if (!known.HasMajority([.. before.Voters]) || !known.HasMajority([.. after.Voters]))
+
+        // The metadata have just answered, so their present voters have a majority. A silo that is down gets no vote during a removal.
+        var present = known.Find(GroupId.Metadata.Value, new ReplicaId(known.Own).Value)?.Voters ?? before.Voters;
+        List<ulong> voters = [.. after.Voters.Where(voter => present.Contains(voter) || known.IsAlive(new ReplicaId(voter).Silo))];
+        if (voters.Count == 0 || !known.HasMajority(voters))
         {
             return $"Without {name} the metadata would have no majority of live voters.";
         }

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
+using Bayou.Storage;
 using Bayou.Unit.Grains.Replicas;
 using Xunit;
 
@@ -77,6 +78,30 @@ public sealed class RemovalPlacementTests
         Assert.True(plan.Outcome == AdminOutcome.Done, plan.Message);
         Assert.True(host.IsMember(holders[0]));
         Assert.Equal(plan.Moves, (await cluster.RemoveAsync(holders[1], at: holders[2])).Moves);
+    }
+
+    [Theory]
+    [InlineData("x")]
+    [InlineData("xy")]
+    public async Task ServersThatWereLostBeforeTheyGotAVote_AreRemoved(string lost)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(1);
+        await cluster.PlaceAsync("S", replicas: 3);
+        var (host, last) = (cluster.Named("s0").Host, await cluster.StoreAsync("S"));
+        foreach (var name in lost)
+        {
+            await host.Metadata.RegisterSiloAsync(new PeerIdentity($"{name}", new Guid(name, 0, 0, new byte[8])), SiloNumber.None, StorageOptions.NewestLevel);
+        }
+
+        Assert.Equal(AdminOutcome.Refused, (await cluster.RemoveAsync("s0", at: "s0")).Outcome);
+        foreach (var name in lost)
+        {
+            var result = await cluster.RemoveAsync($"{name}", at: "s0");
+            Assert.True(result is { Outcome: AdminOutcome.Done }, result.Message);
+            await MemoryCluster.UntilAsync(() => !host.IsMember($"{name}"));
+        }
+
+        Assert.True(await cluster.StoreAsync("S") > last);
     }
 
     [Fact]
