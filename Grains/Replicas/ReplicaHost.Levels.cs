@@ -18,10 +18,14 @@ public sealed partial class ReplicaHost
 
     private int _isRequiring;
     private int _tagTicks;
-    private Task _tellingExclusion = Task.CompletedTask;
+    private long _tagsAwaitedUntil = long.MinValue;
+    private Task _tellingNews = Task.CompletedTask;
 
     /// <summary>Whether the metadata give this silo no further replicas.</summary>
     private volatile bool _isExcluded;
+
+    /// <summary>This silo's tags as the metadata have them; null if it has not told them.</summary>
+    private volatile IReadOnlyList<string>? _toldTags;
 
     /// <summary>Formats up to this level may be written. Any thread.</summary>
     public int Level => _services.Level.InForce;
@@ -86,10 +90,36 @@ public sealed partial class ReplicaHost
     }
 
     /// <summary>A publish that was under way while its stream was deleted must not bring the stream's channel back.</summary>
-    private Task<MetadataResult> CreateAsync(ChannelName name, int maxChannels) =>
-        StreamChannels.IsStream(name.Value) ? FindStreamChannelAsync(name)
-        : ChannelKey.Parse(name.Value).Account == ChannelKey.Global ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
-        : CreateInAccountAsync(name, maxChannels);
+    private async Task<MetadataResult> CreateAsync(ChannelName name, int maxChannels)
+    {
+        if (StreamChannels.IsStream(name.Value))
+        {
+            return await FindStreamChannelAsync(name);
+        }
+
+        // During an upgrade the channel is placed without regard to zones, as earlier versions did.
+        if (HasZones && _services.Options.Replicas > 1 && await RequireLevelAsync(FormatLevels.Zones) is null)
+        {
+            await WaitForZonesAsync();
+        }
+
+        return await (ChannelKey.Parse(name.Value).Account == ChannelKey.Global
+            ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
+            : CreateInAccountAsync(name, maxChannels));
+    }
+
+    /// <summary>Gives the silos that are up a moment to tell their tags. Only once, since one of an earlier version or without zones never does.</summary>
+    private async Task WaitForZonesAsync()
+    {
+        Interlocked.CompareExchange(ref _tagsAwaitedUntil, _services.Now + (2 * _services.Options.Tick.Ticks * TicksBetweenTagChecks), long.MinValue);
+        while (_services.Now < Volatile.Read(ref _tagsAwaitedUntil) && _channels.Changed is var changed && await Metadata.QueryAsync(LacksTags))
+        {
+            await changed.EndsWithinAsync(_services.Options.Tick, _services.Time);
+        }
+
+        bool LacksTags(MetadataStateMachine machine) => machine.Silos.Active
+            .Any(silo => machine.Silos.All[silo].Tags is null && (silo == _services.Peers.Current.Own || _services.Liveness.IsAlive(silo)));
+    }
 
     private async Task<MetadataResult> FindStreamChannelAsync(ChannelName name) =>
         await Metadata.FindChannelAsync(name.Value) is { } group ? MetadataResult.Of(group) : MetadataResult.Refused(Refusals.ChannelEnded);
@@ -141,22 +171,27 @@ public sealed partial class ReplicaHost
         }
     }
 
-    /// <summary>Other tags are told when a stream asks for some. None asks for <c>!jetstream</c>, so the silo tells of that one by itself.</summary>
-    private void FollowExclusion()
+    /// <summary>Other tags are told when a stream asks for some. None asks for a zone or <c>!jetstream</c>, so the silo tells of those by itself.</summary>
+    private void FollowTags()
     {
-        if (_tagTicks++ % TicksBetweenTagChecks == 0 && _services.SettingsKnown.Task.IsCompleted && _tellingExclusion.IsCompleted && IsExclusionNews)
+        if (_tagTicks++ % TicksBetweenTagChecks == 0 && _services.SettingsKnown.Task.IsCompleted && _tellingNews.IsCompleted
+            && (IsExclusionNews || IsZoneNews))
         {
-            _tellingExclusion = TellExclusionAsync();
+            _tellingNews = TellNewsAsync();
         }
     }
 
     private bool IsExclusionNews => SiloRegistry.Excludes(Tags) != _isExcluded && _services.Peers.Current.Silos.Count > 1;
 
-    private async Task TellExclusionAsync()
+    private bool IsZoneNews => HasZones && Level >= FormatLevels.Placement && _toldTags?.SequenceEqual(Tags) != true;
+
+    private bool HasZones => ZoneTag.Length > 0 && _services.Peers.Current.Silos.Count > 1;
+
+    private async Task TellNewsAsync()
     {
         try
         {
-            if (await RequireLevelAsync(FormatLevels.ExcludedServers) is null)
+            if (IsZoneNews || (IsExclusionNews && await RequireLevelAsync(FormatLevels.ExcludedServers) is null))
             {
                 await TellTagsAsync();
             }

@@ -284,7 +284,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
                 if (IsExclusionNews)
                 {
-                    await TellExclusionAsync();
+                    await TellNewsAsync();
                 }
 
                 break;
@@ -492,6 +492,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _isExcluded = machine.IsExcluded(own);
+        _toldTags = machine.Silos.All[own].Tags;
         _balance.IsExempt = machine.Silos.All[own] is { IsDrained: true } or { IsLeaving: true };
 
         // The change that takes this silo's vote away may need that vote.
@@ -509,7 +510,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
 
         _monitor.Tick();
-        FollowExclusion();
+        FollowTags();
         _store.Files?.SyncUnsynced();
         EndLostRequests();
         if (_services.Checkpoints.TryTake(_services.Now))
