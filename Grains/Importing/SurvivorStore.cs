@@ -117,8 +117,8 @@ public sealed class SurvivorStore
         }
 
         // Before its first checkpoint a replica has no state, and its log holds everything. A replica that was added later may not have received anything yet.
-        return ChannelRegistry.IdOf(recovered)
-            ?? (placement.On(_own) is { } own && (recovered.Entries.Count > 0 || placement.Founders.Contains(own.Value)) ? own : null);
+        return (ChannelRegistry.IdOf(recovered) ?? placement.On(_own)) is { } own
+            && (recovered.AppliedIndex > 0 || recovered.Entries.Count > 0 || placement.Founders.Contains(own.Value)) ? own : null;
     }
 
     private SurvivingChannel Describe(string name, ChannelPlacement placement) => new(
@@ -141,10 +141,13 @@ public sealed class SurvivorStore
         again.Entries.AddRange(recovered.Entries.Select(static entry =>
             (EntryKind)entry.Kind == EntryKind.Normal ? entry : entry with { Kind = (byte)EntryKind.Normal, Data = default }));
         _store.Append(again);
+
+        // The stored term may be lost. The fault that says so ends here, and the terms in a log must never fall.
+        var lastTerm = recovered.Entries is [.., var last] ? last.Term : recovered.AppliedTerm;
         return new GroupCheckpoint
         {
             Group = recovered.Group,
-            HardState = recovered.HardState,
+            HardState = lastTerm > recovered.HardState.Term ? recovered.HardState with { Term = lastTerm, Vote = 0 } : recovered.HardState,
             AppliedIndex = recovered.AppliedIndex,
             AppliedTerm = recovered.AppliedTerm,
 

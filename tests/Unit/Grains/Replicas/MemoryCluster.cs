@@ -139,17 +139,20 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     public MemoryDisk DiskOf(string server) => _disks[server];
 
+    /// <summary>Opens the store of a server that does not run, damaged or not.</summary>
+    public SiloStore OpenStore(string server) => SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
+
     /// <summary>Has a server that does not run find at its next start that its journal has lost something of a group.</summary>
     public void Damage(string server, GroupId group, GroupFault fault)
     {
-        using var store = SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
+        using var store = OpenStore(server);
         store.Commit(new JournalWrite { Group = group, Fault = fault });
     }
 
     /// <summary>Has a killed server lose a group's journal from one of its last changes of membership on.</summary>
     public void LoseChanges(string server, GroupId group, int count)
     {
-        using var store = SiloStore.Open(_disks[server], Sizes, Failures.Enqueue, policy: DamagePolicy.Report);
+        using var store = OpenStore(server);
         var stored = store.Groups.Single(one => one.Group == group);
         var first = stored.Entries.Where(static entry => entry.Kind != (byte)EntryKind.Normal).ElementAt(^count);
 
