@@ -52,7 +52,7 @@ internal static class AdminCommand
     internal static RootCommand Create(TextWriter output, TextWriter errors, CommandEnvironment? outside = null)
     {
         var console = new AdminConsole(output, errors, outside ?? CommandEnvironment.OfProcess());
-        var messaging = new MessagingConsole(output, errors);
+        var messaging = new MessagingConsole(output, errors, outside?.ReadTypedLine);
         return new RootCommand("A messaging server for NATS and NATS Streaming clients.")
         {
             new ClusterCommand(console).Create(),

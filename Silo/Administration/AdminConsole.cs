@@ -31,7 +31,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         Recursive = true,
     };
 
-    public Option<bool> Yes { get; } = new("--yes", "-y") { Description = "Do not ask first at a terminal" };
+    public Option<bool> Yes { get; } = Confirmation.CreateOption();
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Show what would be done, and change nothing" };
 
@@ -209,17 +209,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
         }
     }
 
-    private async Task<int> AskUserAsync(AdminAnswer dryRun, Func<CancellationToken, Task<string?>> readLine, CancellationToken cancellation)
-    {
-        await errors.WriteAsync($"{AdminTables.Effect(dryRun.Content)}Do it? [y/N] ");
-        if ((await readLine(cancellation))?.Trim().ToUpperInvariant() is "Y" or "YES")
-        {
-            return AdminExitCode.Done;
-        }
-
-        await errors.WriteLineAsync("Nothing is changed.");
-        return AdminExitCode.Refused;
-    }
+    private async Task<int> AskUserAsync(AdminAnswer dryRun, Func<CancellationToken, Task<string?>> readLine, CancellationToken cancellation) =>
+        await Confirmation.AskAsync(AdminTables.Effect(dryRun.Content), errors, readLine, cancellation) ? AdminExitCode.Done : AdminExitCode.Refused;
 
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
     private async Task<int> ReportUnavailableAsync(AdminClient client, HttpRequestException exception)

@@ -43,7 +43,7 @@ internal sealed class KeyValueCommand
         Extend(new Command("list", "List all buckets, or the keys of one") { _listed }, ListAsync),
         Extend(new Command("get", "Write the value of a key to standard output") { _bucket, _key }, GetAsync),
         Extend(new Command("put", "Store a value") { _bucket, _key, _value }, PutAsync),
-        Extend(new Command("delete", "Delete a key; its history stays") { _bucket, _key }, DeleteAsync),
+        Extend(new Command("delete", "Delete a key; its history stays") { _bucket, _key, _console.Yes }, DeleteAsync),
         Extend(new Command("history", "Show earlier values of a key") { _bucket, _key }, ShowHistoryAsync),
         Extend(new Command("watch", "Show all values, then every change") { _bucket, _keys }, WatchAsync, isEndless: true),
     };
@@ -121,6 +121,11 @@ internal sealed class KeyValueCommand
             // No failure: scripts delete keys without looking first.
             await _console.Output.WriteLineAsync(PayloadText.Escape($"There is no key {key} in bucket {bucket}, so nothing was deleted."));
             return AdminExitCode.Done;
+        }
+
+        if (!await _console.MayDeleteAsync(parse, $"key {key} of bucket {bucket}", cancellation))
+        {
+            return AdminExitCode.Refused;
         }
 
         await store.DeleteAsync(key, cancellationToken: cancellation);

@@ -7,7 +7,7 @@ using NATS.Client.KeyValueStore;
 namespace Bayou.Silo.Commands;
 
 /// <summary>Common part of the commands that send and receive messages: choice of the server, the connection, and the exit code of a failure.</summary>
-internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
+internal sealed class MessagingConsole(TextWriter output, TextWriter errors, Func<CancellationToken, Task<string?>>? readTypedLine)
 {
     /// <summary>JetStream's error code.</summary>
     private const int StreamNotFound = 10059;
@@ -32,6 +32,8 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         CustomParser = OptionValues.Timeout,
     };
 
+    public Option<bool> Yes { get; } = Confirmation.CreateOption();
+
     public TextWriter Output => output;
 
     public TextWriter Errors => errors;
@@ -55,6 +57,10 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
                 RequestTimeout = parse.GetValue(Timeout) ?? TimeSpan.FromSeconds(30),
             },
             cancellation);
+
+    /// <summary>Asks first if the command was typed at a terminal, and without <see cref="Yes"/>.</summary>
+    public async Task<bool> MayDeleteAsync(ParseResult parse, string what, CancellationToken cancellation) => readTypedLine is null || parse.GetValue(Yes)
+        || await Confirmation.AskAsync($"This would delete {PayloadText.Escape(what)}.{errors.NewLine}", errors, readTypedLine, cancellation);
 
     /// <summary>Adds the common options to a command.</summary>
     public Command Extend(Command command)

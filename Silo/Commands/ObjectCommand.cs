@@ -27,7 +27,7 @@ internal sealed class ObjectCommand
         Extend(new Command("list", "List the objects of a store") { _store }, ListAsync),
         Extend(new Command("put", "Store a file") { _store, _file, _givenName }, PutAsync),
         Extend(new Command("get", "Get an object and check its digest") { _store, _object, _output }, GetAsync),
-        Extend(new Command("delete", "Delete an object") { _store, _object }, DeleteAsync),
+        Extend(new Command("delete", "Delete an object") { _store, _object, _console.Yes }, DeleteAsync),
         Extend(new Command("watch", "Show all objects, then every change") { _store }, WatchAsync, isEndless: true),
     };
 
@@ -126,6 +126,11 @@ internal sealed class ObjectCommand
     private async Task<int> DeleteAsync(ParseResult parse, NatsObjContext stores, CancellationToken cancellation)
     {
         var store = await stores.GetObjectStoreAsync(parse.GetValue(_store)!, cancellation);
+        if (!await _console.MayDeleteAsync(parse, $"object {parse.GetValue(_object)} of store {parse.GetValue(_store)}", cancellation))
+        {
+            return AdminExitCode.Refused;
+        }
+
         await store.DeleteAsync(parse.GetValue(_object)!, cancellation);
         await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(parse.GetValue(_object)!)}");
         return AdminExitCode.Done;

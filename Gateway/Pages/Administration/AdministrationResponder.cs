@@ -81,7 +81,8 @@ internal sealed partial class AdministrationResponder(
         // A change that failed or was refused may be done in part, so it is logged too.
         if (!isDryRun && result.Outcome is AdminOutcome.Done or AdminOutcome.Unavailable or AdminOutcome.Refused)
         {
-            var (caller, line) = (admitted.Caller(), string.Concat(result.Message.Select(static letter => char.IsControl(letter) ? ' ' : letter)));
+            var said = string.Join(' ', [result.Message, .. result.Warnings]);
+            var (caller, line) = (admitted.Caller(), string.Concat(said.Select(static letter => char.IsControl(letter) ? ' ' : letter)));
             LogChange(caller, admitted.Operation.Name, line);
         }
 

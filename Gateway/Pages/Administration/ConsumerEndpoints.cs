@@ -100,6 +100,7 @@ internal sealed class ConsumerEndpoints(
     {
         var (stream, name) = (request.Stream, request.Consumer);
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
+        var isOfInterest = (string?)(await jetStream.RequestAsync("STREAM.INFO", stream))["config"]!["retention"] == "interest";
         if (!request.DryRun)
         {
             await jetStream.RequestAsync("CONSUMER.DELETE", stream, name);
@@ -107,7 +108,10 @@ internal sealed class ConsumerEndpoints(
 
         var left = ConfigChanges.Count((long)info["num_pending"]! + (long)info["num_ack_pending"]!, "message");
         var effect = request.DryRun ? $"This would delete consumer {name} of {stream}" : $"Consumer {name} of {stream} is deleted";
-        return ConfigChanges.Done($"{effect} with its position, {left} before the end.");
+        return ConfigChanges.Done($"{effect} with its position, {left} before the end.") with
+        {
+            Warnings = isOfInterest ? [$"Stream {stream} keeps messages by interest, so those that no other consumer wants go too."] : [],
+        };
     }
 }
 

@@ -93,7 +93,7 @@ internal static class ConsumerFindings
             "message size exceeds maximum allowed" => "max_msg_size",
             _ => null,
         };
-        return stream is null ? $"Create that stream, {OrOther}"
+        return stream is null ? $"Create that stream, move it here if it is in another region, {OrOther}"
             : limit is null || stream.ReadConfig()?[limit] is not { } value ? $"Change that stream, {OrOther}"
             : $"Raise {limit} of {stream.Stream} (now {value}){(limit == "max_msg_size" ? "" : ", or remove messages there")}.";
     }

@@ -20,7 +20,7 @@ internal static class StreamLosses
         }
 
         // With "discard: new" a stream stays above these two limits, so the end of that setting applies them too.
-        var discardsOld = Wanted("discard")?.ToString() != "new";
+        var discardsOld = !IsWanted("discard", "new");
         if (discardsOld && Limit("max_msgs", evenIfKept: IsChanged("discard")) is { } most && held > most)
         {
             yield return Loss("", held - most, "the oldest, to fit max_msgs");
@@ -28,7 +28,8 @@ internal static class StreamLosses
 
         if (discardsOld && Limit("max_bytes", evenIfKept: IsChanged("discard")) is { } room && (long)state["bytes"]! is var bytes && bytes > room)
         {
-            yield return Loss("about ", Math.Max(1, held - (long)((double)held * room / bytes)), "the oldest, to fit max_bytes");
+            var count = Math.Max(1, held - (long)((double)held * room / bytes));
+            yield return Loss("about ", count, $"the oldest, to fit max_bytes{(count < held ? "; more if they are smaller than the rest" : "")}");
         }
 
         if (Limit("max_age") is { } age && now.AddTicks(-(age / TimeSpan.NanosecondsPerTick)) is var bound && IsBefore("first_ts", bound))
@@ -43,9 +44,10 @@ internal static class StreamLosses
             yield return Loss("up to ", excess, "the oldest of each subject, to fit max_msgs_per_subject");
         }
 
-        if (IsChanged("retention") && Wanted("retention")?.ToString() == "interest" && (long?)state["consumer_count"] > 0)
+        // Mirrors and sources count as readers there, and the stream's figures do not show them.
+        if (IsChanged("retention") && IsWanted("retention", "interest"))
         {
-            yield return Loss("up to ", held, "those that its consumers have acknowledged");
+            yield return Loss("up to ", held, "those that its consumers have acknowledged, or that other streams have copied");
         }
 
         // JetStream ignores the case of field names.
@@ -53,6 +55,8 @@ internal static class StreamLosses
             request.Config?.LastOrDefault(change => change.Key.Equals(field, StringComparison.OrdinalIgnoreCase)) is { Key: not null } named
                 ? named.Value
                 : info["config"]![field];
+
+        bool IsWanted(string field, string value) => value.Equals(Wanted(field)?.ToString(), StringComparison.OrdinalIgnoreCase);
 
         bool IsChanged(string field) => !JsonNode.DeepEquals(Wanted(field), info["config"]![field]);
 

@@ -121,7 +121,7 @@ internal static class Troubles
             .Select(static writers => (writers.Key.Box, First: writers.First(), Count: writers.Count()))
             .Select(static one => new Trouble(
                 $"there is no stream {one.Box} for the dead letters of consumer {one.First.Name} of {one.First.Stream}{More(one.Count)}",
-                $"create it with \"bayou stream add {one.Box}\", or give the consumer another with --dead-letters")
+                $"create it with \"bayou stream add {one.Box}\", move it here if it is in another region, or give the consumer another with --dead-letters")
             { Page = ["consumers", one.First.Stream, one.First.Name!] });
     }
 
@@ -144,7 +144,7 @@ internal static class Troubles
         var (writers, boxes) = (FindWriters(census), FindLetterBoxes(census));
         foreach (var box in boxes.Take(MaxLetterBoxes))
         {
-            if (box.IsStream && oldest?.GetValueOrDefault(box.Name) is { } first && !IsLetter(first, writers[(true, box.Name)]))
+            if (box.IsStream && oldest?.GetValueOrDefault(box.Name) is { } first && !MayBeLetter(first, box))
             {
                 yield return OfStray(box, first.Sequence);
                 continue;
@@ -166,8 +166,11 @@ internal static class Troubles
             yield return new($"{boxes.Count} streams or channels hold dead letters in all", "settle those that are named, and the next ones are shown");
         }
 
-        static bool IsLetter(ShownMessage message, IEnumerable<ConsumerOverview> consumers) => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
-            && consumers.Any(consumer => (ChannelKey.Parse(consumer.Stream).Name, consumer.Name) == (origin.Stream, origin.Consumer));
+        // The advice for a stray is to purge it. So a letter counts as one unless its stream has answered, and lacks that consumer.
+        bool MayBeLetter(ShownMessage message, CountedChannel box) => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
+            && ChannelKey.PrefixOf(ChannelKey.Parse(box.Name).Account) + origin.Stream is var stream
+            && (writers[(true, box.Name)].Any(consumer => (consumer.Stream, consumer.Name) == (stream, origin.Consumer))
+                || !census.Channels.Any(channel => channel.Stream == stream && channel.Count is not null));
     }
 
     /// <summary>A cluster that never had a backup is well, as on a developer's machine, unless its configuration expects one.</summary>

@@ -6,7 +6,9 @@ using Bayou.Silo;
 using Bayou.Silo.Administration;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Silo;
@@ -17,7 +19,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("BYTES", "--max-bytes 50", "This would remove about 2 of its 3 messages")]
+    [InlineData("BYTES", "--max-bytes 50", "This would remove about 2 of its 3 messages: the oldest, to fit max_bytes; more if they are smaller")]
     [InlineData("COUNT", "--max-msgs 1", "This would remove 2 of its 3 messages")]
     [InlineData("CASE", "--set MAX_MSGS=1", "This would remove 2 of its 3 messages")]
     [InlineData("EACH", "--max-msgs-per-subject 1", "This would remove up to 2 of its 3 messages")]
@@ -38,19 +40,48 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         Assert.DoesNotContain("remove", await RunAsync("stream edit APP/STRICT --discard new --max-msgs 1 --max-bytes 50", "n"), StringComparison.Ordinal);
         Assert.Contains("This removes 2 of its 3", await RunAsync("stream edit APP/STRICT --discard old"), StringComparison.Ordinal);
         await UntilAsync("stream show APP/STRICT", "sequences 3 to 3");
+        Assert.Contains(site.Log.GetSnapshot(), static entry => entry.Message.Contains("STRICT", StringComparison.Ordinal)
+            && entry.Message.Contains("This removes 2", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task InterestRetention_RemovesOnlyWhatConsumersHaveAcknowledged()
     {
         await FillAsync("WANTED");
-        Assert.DoesNotContain("remove", await RunAsync("stream edit APP/WANTED --retention interest --dry-run"), StringComparison.Ordinal);
         await RunAsync("consumer add APP/WANTED reader");
         var inbox = site.Client.Subscribe(UniqueName.Inbox());
         site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.WANTED.reader", [], inbox.Subject);
         await site.Client.RequestAsync((await inbox.NextAsync()).ReplyTo, []);
         Assert.Contains("This removes up to 3 of its 3", await RunAsync("stream edit APP/WANTED --retention interest"), StringComparison.Ordinal);
         await UntilAsync("stream show APP/WANTED", "sequences 2 to 3");
+        Assert.Contains("that no other consumer wants", await RunAsync("consumer delete APP/WANTED reader", "n", 1), StringComparison.Ordinal);
+    }
+
+    /// <summary>A mirror or source takes messages from such a stream too, and does not count as a consumer.</summary>
+    [Theory]
+    [InlineData("COPIED", "--retention interest")]
+    [InlineData("SPELT", "--set retention=Interest")]
+    public async Task InterestRetention_IsWarnedOfWithoutAConsumerToo(string stream, string change)
+    {
+        await FillAsync(stream);
+        Assert.Contains("up to 3 of its 3", await RunAsync($"stream edit APP/{stream} {change} --dry-run"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("kv", "kv put asked item value")]
+    [InlineData("object", "object put asked FILE --name item")]
+    public async Task KeyOrObject_IsDeletedAtATerminalOnlyAfterAYes(string kind, string put)
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.File("item"), "content", Cancellation);
+        var server = $"127.0.0.1:{site.Server.Url.Port}";
+        await RunAsync($"{kind} add asked", server: server);
+        foreach (var (option, typed) in ((string, string)[])[("", "y"), (" --yes", "n")])
+        {
+            await RunAsync(put.Replace("FILE", directory.File("item"), StringComparison.Ordinal), server: server);
+            Assert.StartsWith("This would delete", await RunAsync($"{kind} delete asked item", "n", 1, server), StringComparison.Ordinal);
+            Assert.Contains("Deleted item", await RunAsync($"{kind} delete asked item{option}", typed, server: server), StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -215,6 +246,11 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     public sealed class Site : IAsyncLifetime
     {
         private readonly TemporaryDirectory _directory = new();
+        private readonly ILoggerFactory _loggers;
+
+        public Site() => _loggers = LoggerFactory.Create(logging => logging.AddProvider(new FakeLoggerProvider(Log)));
+
+        public FakeLogCollector Log { get; } = new();
 
         public int DashboardPort { get; } = FreePort.Find();
 
@@ -234,7 +270,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
                 authorization { timeout: 60 }
                 bayou { dashboard: {{DashboardPort}} }
                 """);
-            Server = new BayouServer(Loading.Valid(loaded), loaded, NullLoggerFactory.Instance, [DashboardPages.Feature]);
+            Server = new BayouServer(Loading.Valid(loaded), loaded, _loggers, [DashboardPages.Feature]);
             await Server.StartAsync(Cancellation);
             Client = await NatsConnection.ConnectAsync(Server.Url.Port);
         }
@@ -243,6 +279,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         {
             await Client.DisposeAsync();
             await Server.DisposeAsync();
+            _loggers.Dispose();
             _directory.Dispose();
         }
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Shared.Headers;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;
@@ -68,6 +69,17 @@ public sealed class TroublesTests
     {
         var dead = Stream("DEAD", count, isRead ? [Shop with { DeadLetters = null }] : []) with { Config = Encoding.UTF8.GetBytes(config) };
         Assert.Equal(expected, Join(Troubles.OfLetters(new Census([Stream("ORDERS", 9, Shop), Stream("EAST/DEAD", 1), dead], []))));
+    }
+
+    [Theory]
+    [InlineData(true, "stream DEAD holds 1 message that is no consumer's letter")]
+    [InlineData(false, "stream DEAD holds 1 dead letter")]
+    public void LetterOfAnUnknownConsumer_IsAStrayOnlyIfItsStreamHasAnswered(bool hasAnswered, string expected)
+    {
+        var letter = new DeadLetterHeaders("BILLS", "billing", 1, 0, 1, IsTerminated: false, Detail: null).AddTo([], "id");
+        var bills = hasAnswered ? Stream("BILLS", 1) : Stream("BILLS", 1) with { Count = null };
+        var oldest = new Dictionary<string, ShownMessage>(StringComparer.Ordinal) { ["DEAD"] = new(1, default, 0, null) { Headers = letter } };
+        Assert.Equal(expected, Join(Troubles.OfLetters(new Census([Stream("ORDERS", 9, Shop), Stream("DEAD", 1), bills], []), oldest)));
     }
 
     [Theory]
