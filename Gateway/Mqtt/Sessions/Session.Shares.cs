@@ -98,7 +98,7 @@ internal sealed partial class Session
     {
         lock (_gate)
         {
-            return _openCount >= _window && _inFlight.Values.Any(delivery => delivery.IsOpen && delivery.Member != member);
+            return _openCount >= _window && _inFlight.Values.Any(one => one.IsOpen && (one.Member != member || !member.Holds(one.Record.Sequence)));
         }
     }
 

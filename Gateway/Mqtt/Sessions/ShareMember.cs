@@ -91,6 +91,15 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         return found;
     }
 
+    /// <summary>Whether the stored record lists a message as this member's. One that is given up is not listed, though its delivery stays open.</summary>
+    public bool Holds(ulong sequence)
+    {
+        lock (_gate)
+        {
+            return _taken.Contains(sequence);
+        }
+    }
+
     public void Complete(ulong sequence)
     {
         lock (_gate)

@@ -39,8 +39,9 @@ internal sealed partial class Sweeper
         var hasOther = record.Share!.Members.Any(one => one.Id != holder.Id && one is { Window: > 0, Server: { } server } && shares.IsReachable(server));
         var mayComeBack = lastPassed is not null && _sessions.GetValueOrDefault(holder.Session)?.Session.Record is { Expiry: > 0 };
         var stall = entry.Stall!;
-        var (disconnects, isGivenUp) = (stall.IsLate && (hasOther || mayComeBack), stall.IsGivenUp);
-        stall.TimeOut();
+        var disconnects = stall.IsLate && (hasOther || mayComeBack);
+        var isGivenUp = stall.IsGivenUp(canHandOn: disconnects);
+        stall.Restart();
         if (isGivenUp || !disconnects)
         {
             await DropOldestAsync(entry, record, waiting);

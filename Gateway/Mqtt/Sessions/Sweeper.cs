@@ -383,7 +383,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         var passedExcess = passed.Sum(static one => one.Count) - openCount - max;
         if (waiting.Sum(static one => one.Count) <= max && passedExcess <= 0)
         {
-            entry.Stall?.Pause();
+            entry.Stall?.Restart();
             return true;
         }
 
@@ -520,7 +520,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         private long? _holder;
         private int _holderCount;
         private int _sweepCount;
-        private bool _hasTimedOut;
+
+        /// <summary>The first member whose time was up; null for none.</summary>
+        private long? _firstLate;
 
         /// <summary>The messages of the first member that had it.</summary>
         public ulong[] FirstTaken { get; private set; } = [];
@@ -529,27 +531,33 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public bool IsLate => _sweepCount >= StuckSweeps;
 
         /// <summary>Whether a shared subscription tries no further member.</summary>
-        public bool IsGivenUp => (IsLate && _hasTimedOut) || _holderCount > MaxHolders;
+        /// <param name="canHandOn">Whether the message would go to another connection.</param>
+        public bool IsGivenUp(bool canHandOn) => (IsLate && _firstLate is not null && (_firstLate != _holder || !canHandOn)) || _holderCount > MaxHolders;
 
         /// <summary>Counts a sweep that finds too many messages; true if something is to be done.</summary>
         /// <param name="holder">The member of a shared subscription that has the message; null for none.</param>
         public bool Count(MemberRecord? holder)
         {
-            _sweepCount = holder?.Id == _holder ? _sweepCount + 1 : 1;
-            if (holder is not null && holder.Id != _holder && ++_holderCount == 1)
+            if (holder?.Id != _holder)
             {
-                FirstTaken = holder.Taken;
+                Restart();
+                _holder = holder?.Id;
+                if (holder is not null && ++_holderCount == 1)
+                {
+                    FirstTaken = holder.Taken;
+                }
             }
 
-            _holder = holder?.Id;
-            return IsLate || IsGivenUp;
+            _sweepCount++;
+            return IsLate || _holderCount > MaxHolders;
         }
 
-        /// <summary>Notes a sweep that finds the session within its limit.</summary>
-        public void Pause() => _sweepCount = 0;
-
-        /// <summary>Notes that a member's time is up, and starts that time again.</summary>
-        public void TimeOut() => (_sweepCount, _hasTimedOut) = (0, true);
+        /// <summary>Starts the time again. Another server may have acted just before this one would have, so one sweep less counts as the full time.</summary>
+        public void Restart()
+        {
+            _firstLate ??= _sweepCount >= StuckSweeps - 1 ? _holder : null;
+            _sweepCount = 0;
+        }
     }
 
     private sealed class Entry

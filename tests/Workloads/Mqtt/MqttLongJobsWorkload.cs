@@ -32,6 +32,7 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         (_publisher, _operator) = ((await ConnectAsync()).Client, ConnectJetStream(World.Main, World.Accounts[0].Owner, "operator"));
         await Task.WhenAll(
             TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
+            HelpLateAsync("first"), HelpLateAsync("second"), HangInTurnAsync(), FallBehindTwiceAsync(), JoinFullAsync(),
             AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync());
         Ledger.Count("mqtt: long jobs beyond max_waiting");
     }
@@ -85,6 +86,55 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         await World.WaitAsync(90);
         Check(await CountInLogAsync("behind") <= MaxWaiting / 2, "mqtt member that is alone with a job that others have passed: holds the log");
         await FinishAsync(worker, 1 + (MaxWaiting / 2), "mqtt member that is alone with a job that others have passed");
+    }
+
+    /// <summary>Another member joins only after the time of the only one was up. That one is the first or the second to have the job.</summary>
+    private async Task HelpLateAsync(string turn)
+    {
+        var hung = await BeginPassedJobAsync(turn);
+        if (turn == "second")
+        {
+            var next = await JoinAsync(turn);
+            await World.WaitAsync(8);
+            hung.Leave();
+            hung = next;
+        }
+
+        await World.WaitAsync(Random.Next(45, 60));
+        var helper = await JoinAsync(turn);
+        await World.WaitAsync(35);
+        Check(!hung.IsConnected, $"mqtt member that hangs as the {turn} with a job: stays connected");
+        await FinishAsync(helper, 1, $"mqtt member that joins late, when the {turn} with a job hangs");
+    }
+
+    /// <summary>Each server counts the time, but only the first to find it over acts.</summary>
+    private async Task HangInTurnAsync()
+    {
+        Worker[] workers = [await BeginPassedJobAsync("poison"), await JoinAsync("poison"), await JoinAsync("poison"), await JoinAsync("poison")];
+        await World.WaitAsync(95);
+        Check(await CountInLogAsync("poison") == 0, "mqtt message that makes each member hang: holds the log");
+        Check(workers.Count(static one => !one.IsConnected) == 2, "mqtt message that makes each member hang: does not disconnect exactly two");
+    }
+
+    /// <summary>The first server to drop messages brings the others within the limit before they find the time over.</summary>
+    private async Task FallBehindTwiceAsync()
+    {
+        await JoinAsync("twice");
+        await PublishAsync("twice", MaxWaiting + 2);
+        await World.WaitAsync(Random.Seconds(45, 50).TotalSeconds);
+        await PublishAsync("twice", MaxWaiting / 2);
+        await World.WaitAsync(55);
+        Check(await CountInLogAsync("twice") <= MaxWaiting, "mqtt member that is alone and late for a second time: holds the log");
+    }
+
+    /// <summary>A job that is given up still fills the window of its member.</summary>
+    private async Task JoinFullAsync()
+    {
+        await BeginPassedJobAsync("full");
+        await World.WaitAsync(90);
+        var helper = await JoinAsync("full");
+        await PublishAsync("full", 4);
+        await FinishAsync(helper, 4, "mqtt member that joins one whose job is given up");
     }
 
     /// <summary>No member lives long enough for its time to be up.</summary>

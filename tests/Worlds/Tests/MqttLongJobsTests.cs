@@ -11,9 +11,9 @@ public sealed class MqttLongJobsTests
     public async Task Clients_BeyondMaxWaiting_LoseNothingIfTheyAreInTime_AndDoNotHoldTheLog()
     {
         var (_, output) = await Programs.TryAsync(
-            ["dotnet", typeof(MqttLongJobsTests).Assembly.Location, "run", "--seeds", "2", "--only", "MqttLongJobs", "--storm", "150"],
+            ["dotnet", typeof(MqttLongJobsTests).Assembly.Location, "run", "--seeds", "4", "--only", "MqttLongJobs", "--storm", "150"],
             timeout: TimeSpan.FromMinutes(3));
-        Assert.True(output.Contains("2 worlds, 0 failed", StringComparison.Ordinal), output);
+        Assert.True(output.Contains("4 worlds, 0 failed", StringComparison.Ordinal), output);
         Assert.Contains("long jobs beyond max_waiting", output, StringComparison.Ordinal);
     }
 }
