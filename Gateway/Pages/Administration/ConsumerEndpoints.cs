@@ -100,7 +100,10 @@ internal sealed class ConsumerEndpoints(
     {
         var (stream, name) = (request.Stream, request.Consumer);
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
-        var isOfInterest = (string?)(await jetStream.RequestAsync("STREAM.INFO", stream))["config"]!["retention"] == "interest";
+
+        // From the census, since a user who may delete a consumer need not have the right to ask for its stream.
+        var owner = (await channels.TryCountAsync(time))?.Channels.FirstOrDefault(channel => channel.Stream == stream);
+        var isOfInterest = (string?)owner?.ReadConfig()?["retention"] == "interest";
         if (!request.DryRun)
         {
             await jetStream.RequestAsync("CONSUMER.DELETE", stream, name);
