@@ -12,7 +12,7 @@ namespace Bayou.Gateway.Channels;
 /// </summary>
 public sealed class StreamingConnection : IOpenRequests
 {
-    /// <summary>A client that adds fewer open publishes in a fifth of its time would not fill the window of a client library, which has thousands.</summary>
+    /// <summary>Publishes in the first fifth of a departure. A client that sends fewer would not fill a usual window before its time is up.</summary>
     private const int FastClientPublishes = 1000;
 
     /// <summary>A client that has sent nothing for this long and still lacks an answer is taken to be waiting for that answer.</summary>
