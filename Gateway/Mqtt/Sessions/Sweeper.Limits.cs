@@ -1,0 +1,212 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Protocol;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>Holds each session to <c>max_waiting</c>, so that none makes the log grow without end.</summary>
+internal sealed partial class Sweeper
+{
+    /// <summary>Sweeps in a row that must find the same oldest message with a connected client: half a minute, and the time to store its progress.</summary>
+    private const int StuckSweeps = 14;
+
+    /// <summary>Most stretches in which the messages of a session are counted, since each takes two requests.</summary>
+    private const int MaxStretches = 8;
+
+    /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
+    private async Task<bool> LimitAsync(Entry entry)
+    {
+        var stored = entry.Session.Record is null ? await stores.Sessions.ReadAsync(entry.Session.Key) : entry.Session;
+        if (stored.Record is null)
+        {
+            // An operator has deleted it, and it must not hold the log.
+            Forget(entry.Session.Key);
+            return false;
+        }
+
+        if (stored.Version != entry.Session.Version)
+        {
+            return false;
+        }
+
+        var (record, max) = (stored.Record.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
+        var isConnected = record.Server is not null || record.Share?.Members.Any(static member => member.Server is not null) == true;
+        var holder = record.Share?.Members.FirstOrDefault(member => member.Taken.Contains(entry.Floor + 1));
+        var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
+        var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
+        var passed = openCount == 0 ? [] : await CountAsync(record, entry.Floor, until: record.Position);
+        var passedExcess = passed.Sum(static one => one.Count) - openCount - max;
+        if (waiting.Sum(static one => one.Count) <= max && passedExcess <= 0)
+        {
+            entry.Stall?.Restart();
+            return true;
+        }
+
+        if (isConnected && !(entry.Stall ??= new()).Count(holder))
+        {
+            return false;
+        }
+
+        ulong? lastPassed = passedExcess > 0 ? await SkipAsync(passed, passedExcess) : null;
+        if (holder is not null)
+        {
+            await LimitHolderAsync(entry, record, holder, waiting, lastPassed);
+        }
+        else
+        {
+            await (lastPassed is { } last ? DropPassedAsync(entry, record, last) : DropOldestAsync(entry, record, waiting));
+        }
+
+        return false;
+    }
+
+    /// <summary>Brings the number of waiting messages below the limit, unless it is within that or the session has changed.</summary>
+    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
+    {
+        var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
+        if (count <= max)
+        {
+            return;
+        }
+
+        // A tenth more, so that a session that stays away is not written at every sweep.
+        var dropped = count - max + (max / 10);
+        var position = await SkipAsync(waiting, dropped);
+        var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
+
+        // The log keeps all that is behind a message which a member has given back.
+        var share = record.Share is null ? null : record.Share with { Returned = [] };
+        dropped += record.Share?.Returned.Length ?? 0;
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
+        {
+            stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+            LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
+        }
+    }
+
+    /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>
+    private async Task DropPassedAsync(Entry entry, SessionRecord record, ulong last)
+    {
+        var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
+        {
+            CountDisconnect(record, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
+        }
+
+        bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
+    }
+
+    private void CountDisconnect(SessionRecord record, int droppedCount)
+    {
+        stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+        LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, droppedCount);
+    }
+
+    /// <summary>
+    /// Counts a session's messages between two sequences. The log may have messages for other sessions that are older than a subscription, so each stretch has
+    /// only the subscriptions of its beginning. If too many begin in between, some count from a later sequence, and the sum is too low.
+    /// </summary>
+    private async Task<List<Stretch>> CountAsync(SessionRecord record, ulong after, ulong until)
+    {
+        var begun = record.Subscriptions.Select(static one => one.Since).Where(since => since > after && since < until).Distinct().Order().ToList();
+        ulong[] bounds = [after, .. begun.Chunk(1 + (begun.Count / (MaxStretches - 1))).Select(static some => some[^1]), until];
+        var stretches = new List<Stretch>();
+        foreach (var (from, to) in bounds.Zip(bounds.Skip(1)))
+        {
+            var (patterns, _) = SessionSubscription.ReadingOf(record with { Subscriptions = Array.FindAll(record.Subscriptions, one => one.Since <= from) });
+            if (patterns.Length > 0 && from < to)
+            {
+                // In this order, a message that arrives between the requests lowers the count.
+                var count = await CountAsync(patterns, from) - (to == ulong.MaxValue ? 0 : await CountAsync(patterns, to));
+                stretches.Add(new Stretch(patterns, from, Math.Max(0, count)));
+            }
+        }
+
+        return stretches;
+    }
+
+    private async Task<long> CountAsync(string[] patterns, ulong after)
+    {
+        var page = await stores.Log.Stream.ScanAsync(patterns, after, count: 1);
+        return page.Messages.Length + (long)page.PendingCount;
+    }
+
+    /// <summary>The sequence of the last of so many messages from the beginning of some stretches, which have at least as many.</summary>
+    private async Task<ulong> SkipAsync(List<Stretch> stretches, long count)
+    {
+        var index = 0;
+        for (; count > stretches[index].Count; index++)
+        {
+            count -= stretches[index].Count;
+        }
+
+        var (patterns, after, _) = stretches[index];
+        while (count > 0 && await stores.Log.Stream.ScanAsync(patterns, after, count) is { Messages: [.., var last] } passed)
+        {
+            (after, count) = (last.Sequence, count - passed.Messages.Length);
+        }
+
+        return after;
+    }
+
+    [LoggerMessage(3413, LogLevel.Warning,
+        "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged, with more than {Limit} behind it. "
+        + "Messages dropped: {Count}")]
+    private static partial void LogPassed(ILogger logger, string client, string account, int limit, int count);
+
+    [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
+    private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
+
+    /// <summary>A part of the log that begins after a sequence, with the number of its messages that match some patterns.</summary>
+    private sealed record Stretch(string[] Patterns, ulong After, long Count);
+
+    /// <summary>The time for which one message has stayed the oldest of a session with too many. Each member that gets it has the full time.</summary>
+    private sealed class Stall
+    {
+        /// <summary>Members that may have the message in turn. Without a limit, one that ends each connection would hold the log for ever.</summary>
+        private const int MaxHolders = 10;
+
+        private long? _holder;
+        private int _holderCount;
+        private int _sweepCount;
+
+        /// <summary>The first member whose time was up; null for none.</summary>
+        private long? _firstLate;
+
+        /// <summary>The messages of the first member that had it.</summary>
+        public ulong[] FirstTaken { get; private set; } = [];
+
+        /// <summary>Whether the present client has had it for the full time.</summary>
+        public bool IsLate => _sweepCount >= StuckSweeps;
+
+        /// <summary>Whether a shared subscription tries no further member.</summary>
+        /// <param name="canHandOn">Whether the message would go to another connection.</param>
+        public bool IsGivenUp(bool canHandOn) => (IsLate && _firstLate is not null && (_firstLate != _holder || !canHandOn)) || _holderCount > MaxHolders;
+
+        /// <summary>Counts a sweep that finds too many messages; true if something is to be done.</summary>
+        /// <param name="holder">The member of a shared subscription that has the message; null for none.</param>
+        public bool Count(MemberRecord? holder)
+        {
+            if (holder?.Id != _holder)
+            {
+                Restart();
+                _holder = holder?.Id;
+                if (holder is not null && ++_holderCount == 1)
+                {
+                    FirstTaken = holder.Taken;
+                }
+            }
+
+            _sweepCount++;
+            return IsLate || _holderCount > MaxHolders;
+        }
+
+        /// <summary>Starts the time again. Another server may have acted just before this one would have, so one sweep less counts as the full time.</summary>
+        public void Restart()
+        {
+            _firstLate ??= _sweepCount >= StuckSweeps - 1 ? _holder : null;
+            _sweepCount = 0;
+        }
+    }
+}
