@@ -16,6 +16,9 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
     /// <summary>The metric for the whole seconds in which the neighbour got on.</summary>
     public const string Busy = "busy";
 
+    /// <summary>The metric for the messages that the first server has got before the neighbour is prepared.</summary>
+    public const string WarmedBy = "warmed by";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan LeadIn = TimeSpan.FromSeconds(2);
@@ -51,6 +54,7 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
         }
 
         WarmUp(servers);
+        var warmth = new Metric(WarmedBy, servers.CountReceived(0), "msgs");
         using Crew crew = new(servers.Url, Timeout), neighbourCrew = new(servers.Url, Timeout);
         var (subject, small) = (CreateStream(servers, crew).Subject, WorkloadOf(128, PayloadKind.Json));
         var neighbour = Prepare?.Invoke(new Neighbours(servers, neighbourCrew, duration, scale)) ?? Neighbours.None();
@@ -75,7 +79,7 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
             }
         });
         crew.Run();
-        return new RunResult([.. times, .. work]);
+        return new RunResult([warmth, .. times, .. work]);
     }
 
     /// <summary>Storing a neighbour's data warms a server up, so rows without one would look slow unless all had more work than that.</summary>

@@ -7,7 +7,7 @@ public static class NeighbourTable
 {
     private static readonly string[] Times = ["p50", "p99", "p99.9", "max", "sent late, p99"];
     private static readonly string[] Tails = ["p99", "p99.9"];
-    private static readonly string[] Counts = ["refused", "repeated", "unanswered"];
+    private static readonly string[] Counts = ["refused", "repeated", "unanswered", NeighbourRow.WarmedBy];
 
     /// <summary>Measures the named rows, and the rows without a neighbour that they are held against.</summary>
     public static void Measure(Scoreboard board, (string Bayou, string Peer) programs, string[] names, TimeSpan duration, double scale)

@@ -123,6 +123,9 @@ public sealed partial class Servers : IDisposable
     public bool IsHealthy(int server) => Read(server, "healthz") is not null
         && (!_areRegions || Read(server, "gatewayz")?["outbound_gateways"] is JsonObject { Count: > 0 });
 
+    /// <summary>The messages that a server has got since its start.</summary>
+    public long CountReceived(int server) => (long?)Read(server, "varz")?["in_msgs"] ?? 0;
+
     /// <summary>The messages in all replicas of a server.</summary>
     public long CountMessages(int server) => (long?)Read(server, "jsz")?["messages"] ?? 0;
 
