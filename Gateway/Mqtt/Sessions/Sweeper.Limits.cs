@@ -35,11 +35,16 @@ internal sealed partial class Sweeper
         var holder = record.Share?.Members.FirstOrDefault(member => member.Taken.Contains(entry.Floor + 1));
         var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
         var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
-        var passed = openCount == 0 ? [] : await CountAsync(record, entry.Floor, until: record.Position);
+        var passed = openCount == 0 ? [] : await CountPassedAsync(entry, record);
         var passedExcess = passed.Sum(static one => one.Count) - openCount - max;
         if (waiting.Sum(static one => one.Count) <= max && passedExcess <= 0)
         {
-            entry.Stall?.Restart();
+            // The time of a client goes on with its next connection, or one that often reconnects would never be late.
+            if (isConnected || record.Share is not null)
+            {
+                entry.Stall?.Restart();
+            }
+
             return true;
         }
 
@@ -59,6 +64,17 @@ internal sealed partial class Sweeper
         }
 
         return false;
+    }
+
+    /// <summary>
+    /// Counts the messages between a session's oldest open one and its position. A subscription that is made again, or stands beside a hidden one, is recorded
+    /// as new each time, and its earlier messages still hold the log. So none counts as newer than the first look at this open message.
+    /// </summary>
+    private Task<List<Stretch>> CountPassedAsync(Entry entry, SessionRecord record)
+    {
+        var newest = entry.NewestSince ??= record.Subscriptions.Select(static one => one.Since).Append(record.Position).Max();
+        var subscriptions = Array.ConvertAll(record.Subscriptions, one => one.Since > newest ? one with { Since = newest } : one);
+        return CountAsync(record with { Subscriptions = subscriptions }, entry.Floor, until: record.Position);
     }
 
     /// <summary>Brings the number of waiting messages below the limit, unless it is within that or the session has changed.</summary>

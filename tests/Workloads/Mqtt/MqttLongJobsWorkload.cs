@@ -33,7 +33,7 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         await Task.WhenAll(
             TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
             HelpLateAsync("first"), HelpLateAsync("second"), HangInTurnAsync(), FallBehindTwiceAsync(), JoinFullAsync(),
-            AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync());
+            AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync(), SubscribeAgainAsync(), ComeAndGoAsync());
         Ledger.Count("mqtt: long jobs beyond max_waiting");
     }
 
@@ -171,6 +171,43 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         Check(!device.IsConnected, $"mqtt device that keeps adding filters: is not limited in its {name} messages");
     }
 
+    /// <summary>The record of the session never shows more than a few messages since the subscription began.</summary>
+    private async Task SubscribeAgainAsync()
+    {
+        var device = await ConnectAsync(window: 10);
+        device.Client.LeavesOpen = static message => message.Topic == "again/open";
+        await SubscribeAsync(device, "again/open");
+        await PublishAsync("again/open", 1);
+        for (var count = 0; count < 50 && device.IsConnected; count++)
+        {
+            device.Client.Unsubscribe("again/later", static _ => { });
+            await SubscribeAsync(device, "again/later");
+            await PublishAsync("again/later", MaxWaiting / 4);
+            await World.WaitAsync(2);
+        }
+
+        Check(!device.IsConnected || await CountInLogAsync("again.later") < 10 * MaxWaiting, "mqtt device that keeps subscribing again: holds the log");
+    }
+
+    /// <summary>No connection lasts long enough for its time to be up.</summary>
+    private async Task ComeAndGoAsync()
+    {
+        var device = await ConnectAsync(window: 10, expiry: 600);
+        device.Client.LeavesOpen = static message => message.Topic == "sleepy/open";
+        await SubscribeAsync(device, "sleepy/+");
+        await PublishAsync("sleepy/open", 1);
+        for (var count = 0; count < 12; count++)
+        {
+            await PublishAsync("sleepy/later", MaxWaiting * 3 / 4);
+            await World.WaitAsync(7);
+            device.Leave();
+            await World.WaitAsync(4);
+            await DialAsync(device);
+        }
+
+        Check(await CountInLogAsync("sleepy.open") == 0, "mqtt device that comes and goes with an open message: holds the log");
+    }
+
     /// <summary>The log has the earlier messages of a new filter for other sessions.</summary>
     private async Task SubscribeToOldAsync()
     {
@@ -254,23 +291,32 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         }
     }
 
-    private async Task<Worker> ConnectAsync(int window = 1)
+    private async Task<Worker> ConnectAsync(int window = 1, uint expiry = 0)
     {
-        var (worker, server) = (new Worker(new MqttClient(World, NewClientName("worker"))), Random.Pick(World.Main.Processes));
+        var name = NewClientName("worker");
+        var hello = new MqttHello(name, World.Accounts[0].Owner, IsVersion5: true) { KeepAlive = 0, ReceiveMaximum = window, SessionExpiry = expiry };
+        var worker = new Worker(new MqttClient(World, name), hello);
         worker.Client.Received = _ => worker.Count++;
-        await World.EventuallyAsync(async () =>
-        {
-            var hello = new MqttHello(worker.Client.Name, World.Accounts[0].Owner, IsVersion5: true) { KeepAlive = 0, ReceiveMaximum = window };
-            var connection = await worker.Client.DialAsync(server, () => hello);
-            await World.EventuallyAsync(() => Task.FromResult(worker.IsConnected || connection is not { EndedAt: null }));
-            return worker.IsConnected;
-        });
+        await DialAsync(worker);
         return worker;
     }
 
-    private sealed class Worker(MqttClient client)
+    private async Task DialAsync(Worker worker)
+    {
+        var server = Random.Pick(World.Main.Processes);
+        await World.EventuallyAsync(async () =>
+        {
+            var connection = await worker.Client.DialAsync(server, () => worker.Hello);
+            await World.EventuallyAsync(() => Task.FromResult(worker.IsConnected || connection is not { EndedAt: null }));
+            return worker.IsConnected;
+        });
+    }
+
+    private sealed class Worker(MqttClient client, MqttHello hello)
     {
         public MqttClient Client => client;
+
+        public MqttHello Hello => hello;
 
         /// <summary>The messages that it has got.</summary>
         public int Count { get; set; }
