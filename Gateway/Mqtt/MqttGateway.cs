@@ -41,16 +41,18 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
             return null;
         }
 
-        var isAllowed = publisher.Permissions?.WouldAllowPublish(subject) != false;
+        if (account.Router.Tree.IsDenied(publisher.Permissions, subject))
+        {
+            return null;
+        }
+
         if (accounts.FindQuickly(account) is { } found)
         {
-            // For a mapped subject, permissions are checked against the destination.
-            var mayPass = isAllowed || account.Router.Tree.IsMapped(subject);
-            return mayPass && found.Stores.Unstored.AnnounceAsync() is { IsCompleted: false } announcing ? announcing : null;
+            return found.Stores.Unstored.AnnounceAsync() is { IsCompleted: false } announcing ? announcing : null;
         }
 
         var hasJustTried = _tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause;
-        return hasJustTried || !isAllowed ? null : CreateStreamsAsync(account);
+        return hasJustTried ? null : CreateStreamsAsync(account);
     }
 
     public PublishOutcome? TryDispatch(ClientConnection publisher, in PublishedMessage message)

@@ -23,6 +23,9 @@ public sealed class SubjectTransform
     /// <summary>Whether the transform uses functions that servers below format level 3 cannot parse.</summary>
     public bool IsRecent => Array.Exists(_destination, static token => token.IsRecent);
 
+    /// <summary>Whether the same subject can give different results.</summary>
+    public bool IsRandom => Array.Exists(_destination, static token => token.IsRandom);
+
     /// <summary>How often the destination refers to a wildcard of the source.</summary>
     public int WildcardUses => _destination.Sum(static token => token.WildcardUses);
 

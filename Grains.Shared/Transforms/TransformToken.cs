@@ -56,6 +56,8 @@ internal readonly struct TransformToken
     /// <summary>Whether this token uses a function of nats-server 2.12, which servers below format level 3 cannot parse.</summary>
     public bool IsRecent => _function is Function.Partition or Function.Random && _wildcards.Length == 0;
 
+    public bool IsRandom => _function == Function.Random;
+
     /// <summary>How often this token reads a token of the subject. A partition that names none reads the whole subject.</summary>
     public int WildcardUses => _function == Function.Partition ? Math.Max(1, _wildcards.Length) : _wildcards.Length;
 

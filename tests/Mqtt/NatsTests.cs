@@ -94,6 +94,26 @@ public sealed class NatsTests(SharedServer server)
         Assert.Equal("60", await device.TakeAsync());
     }
 
+    /// <summary>Permissions are checked against the destination of a mapping, and not against its source.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_mapped_message_is_retained_before_the_first_device_has_connected()
+    {
+        await using var own = new MqttServer
+        {
+            More = """
+                mappings { "old.interval": "new.interval" }
+                authorization { users: [{ user: u, password: p, permissions: { publish: "new.*" } }] }
+                """,
+        };
+        await using var nats = await own.ConnectNatsAsync("u:p@");
+        await nats.PublishAsync("old.interval", "60", new NatsHeaders { ["Nmqtt-Retain"] = "1" });
+        await nats.PingAsync();
+        using var device = await ConnectAsync(own.Port, new Hello { Login = ("u", "p") });
+        await device.PublishAsync("new/later", "", retain: true);
+        await device.SubscribeAsync("new/+");
+        Assert.Equal("60", await device.TakeAsync());
+    }
+
     [Fact]
     public async Task A_message_that_is_published_again_with_its_headers_has_the_qos_that_is_asked_for()
     {

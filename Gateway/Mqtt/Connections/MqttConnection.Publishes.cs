@@ -118,7 +118,7 @@ internal sealed partial class MqttConnection
             _acks.Add(new AckPacket(packet.Qos == 1 ? PacketKind.PubAck : PacketKind.PubRec, packet.Id));
         }
 
-        // For a mapped subject, permissions are checked against the destination.
+        // For a mapped subject, permissions are checked against the destination. A retained message that none allows must not make this server announce itself.
         var isMapped = Connection.Account.Router.Tree.IsMapped(subject);
         if (isMapped && packet.IsRetained && !IsReserved(subject) && _account!.Stores.FindFinalSubject(subject) is { } final)
         {
@@ -126,7 +126,9 @@ internal sealed partial class MqttConnection
             isMapped = false;
         }
 
-        if (IsReserved(subject) || (!isMapped && Connection.Permissions?.AllowPublish(subject) == false))
+        var isDenied = isMapped ? packet.IsRetained && Connection.Account.Router.Tree.IsDenied(Connection.Permissions, subject)
+            : Connection.Permissions?.AllowPublish(subject) == false;
+        if (IsReserved(subject) || isDenied)
         {
             client.RefusePublish(subject);
             NoteRefusal(packet.Qos, place);

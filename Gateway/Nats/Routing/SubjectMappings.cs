@@ -38,6 +38,9 @@ internal sealed class SubjectMappings
     /// <summary>The subjects to which messages on a subject go, each with its share in percent; null if the subject is not mapped.</summary>
     public List<(byte[] Subject, int Weight)>? FindDestinations(ReadOnlySpan<byte> subject) => (Find(subject)?.Forwarder as Mapping)?.Apply(subject);
 
+    /// <summary>Whether a subject's destinations have random tokens, so that <see cref="FindDestinations"/> gives only a sample.</summary>
+    public bool HasRandomTokens(ReadOnlySpan<byte> subject) => Find(subject)?.Forwarder is Mapping { HasRandomTokens: true };
+
     private sealed class Mapping : IForwarder
     {
         private const int All = 100;
@@ -58,6 +61,8 @@ internal sealed class SubjectMappings
         public byte[] Source { get; }
 
         public bool IsLiteral { get; }
+
+        public bool HasRandomTokens => Array.Exists(_destinations, static one => one.Transform is { IsRandom: true });
 
         public bool TakesProbes => true;
 

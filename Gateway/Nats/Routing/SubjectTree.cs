@@ -1,3 +1,4 @@
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -128,6 +129,14 @@ internal sealed class SubjectTree
     /// <summary>The subjects to which a client's messages on a subject go, each with its share in percent.</summary>
     public List<(byte[] Subject, int Weight)> FindDestinations(ReadOnlySpan<byte> subject) =>
         _mappings?.FindDestinations(subject) ?? [(subject.ToArray(), 100)];
+
+    /// <summary>
+    /// Whether permissions are sure to refuse a client's message on a subject. Those of a mapped one are checked against the destination that is drawn later.
+    /// </summary>
+    public bool IsDenied(ConnectionPermissions? permissions, ReadOnlySpan<byte> subject) => permissions is not null
+        && (_mappings is { } mappings && mappings.FindDestinations(subject) is { } destinations
+            ? destinations.Count > 0 && !mappings.HasRandomTokens(subject) && !destinations.Exists(one => permissions.WouldAllowPublish(one.Subject))
+            : !permissions.WouldAllowPublish(subject));
 
     /// <summary>The match for a client's message: only the mapping, if the subject has one.</summary>
     public MatchResult MatchPublished(ReadOnlySpan<byte> subject) =>

@@ -43,7 +43,7 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
         var programs = servers.Select(server => Connect(() => [server], Owner, "program")).ToList();
         var device = await ConnectAsync(servers[1], will: null);
         var responder = Connect(() => [servers[0]], _responder!, "responder");
-        await CheckDeniedAsync(responder, programs[0]);
+        await CheckDeniedAsync(responder, await ConnectAsync(servers[0], will: null, _responder), programs[0]);
         for (var round = 0; await PauseAsync(0.1); round++)
         {
             var (level, qos, way) = ($"value{round}", Random.Next(2), round % 3);
@@ -96,13 +96,20 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
     }
 
     /// <summary>A server that has announced itself to the others is asked by each of their subscriptions.</summary>
-    private async Task CheckDeniedAsync(NatsClient denied, NatsClient watcher)
+    private async Task CheckDeniedAsync(NatsClient denied, MqttClient deniedDevice, NatsClient watcher)
     {
         using var watching = watcher.Subscribe(
             "$MQTT.server.values.>", _ => Ledger.Report("mqtt retained value that is denied: makes the servers ask each other", denied.Name));
         await World.EventuallyAsync(watcher.FlushAsync);
         await World.EventuallyAsync(denied.FlushAsync);
-        denied.Publish("plain.denied", Value, HeadersOf(qos: 0));
+        foreach (var level in (string[])["plain", "first", "weighted"])
+        {
+            var answered = new TaskCompletionSource();
+            denied.Publish($"{level}.denied", Value, HeadersOf(qos: 0));
+            deniedDevice.Publish(new(new MqttMessage($"{level}/denied", Value, Qos: 1, IsRetained: true)) { Answered = _ => answered.SetResult() });
+            await World.InTimeAsync(answered.Task, World.Patience);
+        }
+
         await World.EventuallyAsync(denied.FlushAsync);
         await World.EventuallyAsync(watcher.FlushAsync);
     }
@@ -138,12 +145,12 @@ public sealed class MqttNewValuesWorkload(World world) : Workload(world)
         }
     }
 
-    private async Task<MqttClient> ConnectAsync(Server server, MqttMessage? will)
+    private async Task<MqttClient> ConnectAsync(Server server, MqttMessage? will, Login? login = null)
     {
         var client = new MqttClient(World, NewClientName("device"));
         await World.EventuallyAsync(async () =>
         {
-            await client.DialAsync(server, () => new MqttHello(client.Name, Owner, IsVersion5: false) { KeepAlive = 0, Will = will });
+            await client.DialAsync(server, () => new MqttHello(client.Name, login ?? Owner, IsVersion5: false) { KeepAlive = 0, Will = will });
             await World.WaitAsync(0.3);
             return client.Connection is not null;
         });

@@ -1,6 +1,8 @@
 using System.Text;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Records;
 using CsCheck;
 using Xunit;
@@ -14,6 +16,19 @@ public sealed class SubjectTreeTests
         .Where(static pattern => SubjectRules.IsValid(Encoding.ASCII.GetBytes(pattern)));
 
     private static readonly Gen<string> Subject = OneOf("a", "b", "c", "*", "a*", "").Array[1, 4].Select(static tokens => string.Join('.', tokens));
+
+    [Theory]
+    [InlineData("to.0", "to.1", true)]
+    [InlineData("to.0", "to.7", false)]
+    [InlineData("to.0", "to.{{random(1000000)}}", false)]
+    public void MappedSubject_IsDenied_OnlyIfNoDrawCanBeAllowed(string first, string second, bool isDenied)
+    {
+        var tree = new SubjectTree();
+        tree.Map(new SubjectMappings([new MappingOptions("from", [new(first, Weight: 50), new(second, Weight: 50)])], cluster: null));
+        var rules = new UserRules(new UserPermissions { Publish = new SubjectPermissions { Allow = ["from", "to.7"] } });
+
+        Assert.Equal(isDenied, tree.IsDenied(new ConnectionPermissions(rules, TimeProvider.System), "from"u8));
+    }
 
     [Fact]
     public void Tree_MatchesAsTheNaiveMatcherThroughInsertsAndRemoves()
