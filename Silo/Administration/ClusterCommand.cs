@@ -82,7 +82,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     {
         var command = new Command("remove", "Move all replicas of a node to other nodes, then remove it from the cluster")
         {
-            _node, console.DryRun, _noWait, _timeout,
+            _node, console.DryRun, console.Yes, _noWait, _timeout,
         };
         command.SetAction((parse, cancellation) => RemoveAsync(parse, parse.GetRequiredValue(_node), cancellation));
         return command;
@@ -124,9 +124,15 @@ internal sealed class ClusterCommand(AdminConsole console)
     /// <summary>Notes the node's number first, since a new server may be waiting to take its name as soon as it is gone.</summary>
     private async Task<int> RemoveAsync(ParseResult parse, string node, CancellationToken cancellation)
     {
+        var request = new ActionRequest { NodeId = node };
+        if (await console.ConfirmAsync(parse, Operations.RemoveNode, request, asksOnlyIfWarned: true, cancellation) is not AdminExitCode.Done and var refusal)
+        {
+            return refusal;
+        }
+
         if (parse.GetValue(console.DryRun) || parse.GetValue(_noWait))
         {
-            return await console.ActAsync(parse, Operations.RemoveNode, new ActionRequest { NodeId = node }, cancellation);
+            return await console.ActAsync(parse, Operations.RemoveNode, request, cancellation);
         }
 
         ulong? number = null;
@@ -136,7 +142,7 @@ internal sealed class ClusterCommand(AdminConsole console)
             {
                 var before = await client.AskAsync(Operations.ShowCluster, new ClusterQuery(), cancellation);
                 number = before.IsSuccess ? AdminWait.NumberOf(before.Content, node) : null;
-                return await client.AskAsync(Operations.RemoveNode, new ActionRequest { NodeId = node }, cancellation);
+                return await client.AskAsync(Operations.RemoveNode, request, cancellation);
             },
             AdminTables.Action);
         return exitCode != AdminExitCode.Done

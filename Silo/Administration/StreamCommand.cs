@@ -12,7 +12,7 @@ internal sealed class StreamCommand(AdminConsole console)
     private readonly Argument<string> _stream = new("stream") { Description = "Name of the stream; ACCOUNT/NAME in an account" };
     private readonly ConfigOptions _config = new ConfigOptions()
         .Subjects("--subjects", "subjects", "Subjects to store, such as 'orders.>'")
-        .Number("--replicas", "num_replicas", "Number of servers that have a copy")
+        .Number("--replicas", "num_replicas", "Number of servers that have a replica")
         .Text("--retention", "retention", "Messages stay within the limits, or until consumers have acknowledged them", "limits", "interest", "workqueue")
         .Duration("--max-age", "max_age", "Time after which a message is removed; 0 for never")
         .Size("--max-bytes", "max_bytes", "Size of all messages; -1 for no limit")

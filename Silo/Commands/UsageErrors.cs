@@ -61,7 +61,7 @@ internal static class UsageErrors
         {
             errors.WriteLine(error.SymbolResult is ArgumentResult { Tokens: [], Parent: CommandResult, Argument: var missing }
                 ? $"'{command.Name}' needs <{missing.Name}>: {missing.Description}."
-                : error.Message);
+                : error.Message.ReplaceLineEndings(" ").Replace("\t", "", StringComparison.Ordinal));
         }
     }
 

@@ -68,7 +68,12 @@ internal static class ServerConfiguration
     {
         if (args[0] is ['-', ..])
         {
-            return errors[0].EndsWith('?') ? errors[0] + "\n" : $"{string.Join('\n', errors)}; \"bayou --help\" lists the flags\n";
+            // The nats command takes its options before the command too.
+            var late = args.FirstOrDefault(word => HelpText.Commands.Any(command => command.Name == word)
+                && errors.Contains(GoFlagSyntax.Unrecognized(word), StringComparer.Ordinal));
+            return late is not null ? $"the command comes first: write \"bayou {late}\", and then its options\n"
+                : errors[0].EndsWith('?') ? errors[0] + "\n"
+                : $"{string.Join('\n', errors)}; \"bayou --help\" lists the flags\n";
         }
 
         var meant = args[0] == "status" ? "cluster status" : Language.Spelling.Nearest(args[0], HelpText.Commands.Select(static command => command.Name));

@@ -13,6 +13,7 @@ public sealed class AdminRequestTests
     private const string Done = """{"message": "It goes.", "dry_run": false, "warnings": []}""";
 
     private readonly List<JsonNode> _posted = [];
+    private string _answer = Done;
 
     [Theory]
     [InlineData("stream rm A", "y", 0, "dry real")]
@@ -26,6 +27,28 @@ public sealed class AdminRequestTests
     {
         Assert.Equal(exitCode, (await RunAsync(line, page: "{}", typed)).ExitCode);
         Assert.Equal(runs, string.Join(' ', _posted.Select(static body => (bool?)body["dry_run"] == true ? "dry" : "real")));
+    }
+
+    [Theory]
+    [InlineData("cluster remove c", "n", true, 1, "dry")]
+    [InlineData("cluster remove c --no-wait", "n", true, 1, "dry")]
+    [InlineData("cluster remove c", "y", true, 0, "dry real")]
+    [InlineData("cluster remove c", "n", false, 0, "dry real")]
+    [InlineData("cluster remove c --yes", "n", true, 0, "real")]
+    [InlineData("cluster remove c", null, true, 0, "real")]
+    public async Task RemovalOfAServer_AsksAtATerminalIfSomethingIsLost(string line, string? typed, bool loses, int exitCode, string runs)
+    {
+        _answer = loses ? Done.Replace("[]", """["c has the only copy of stream S."]""", StringComparison.Ordinal) : Done;
+        Assert.Equal(exitCode, (await RunAsync(line, """{"node_id": "a", "silos": []}""", typed)).ExitCode);
+        Assert.Equal(runs, string.Join(' ', _posted.Select(static body => (bool?)body["dry_run"] == true ? "dry" : "real")));
+    }
+
+    [Fact]
+    public async Task WrongChoice_GetsOneLine()
+    {
+        var (exitCode, text) = await RunAsync("stream add A --retention work", page: "{}");
+        Assert.Equal(2, exitCode);
+        Assert.Contains("workqueue", Assert.Single(text.TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -79,7 +102,7 @@ public sealed class AdminRequestTests
         }
 
         _posted.Add(JsonNode.Parse(await request.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))!);
-        return Done;
+        return _answer;
     }
 
     private sealed class Handler(Func<HttpRequestMessage, Task<string>> answer) : HttpMessageHandler

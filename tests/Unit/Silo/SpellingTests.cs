@@ -12,6 +12,9 @@ public sealed class SpellingTests
     [InlineData("status", "unknown command \"status\"; did you mean cluster status?\n")]
     [InlineData("frobnicate now", "unknown command \"frobnicate\"; \"bayou help\" lists the commands\n")]
     [InlineData("-zzz", "unknown flag -zzz; \"bayou --help\" lists the flags\n")]
+    [InlineData("-s nats://a:secret@host stream list", "the command comes first: write \"bayou stream\", and then its options\n")]
+    [InlineData("--server host pub a b", "the command comes first: write \"bayou pub\", and then its options\n")]
+    [InlineData("-n backup -zzz", "unknown flag -zzz; \"bayou --help\" lists the flags\n")]
     public void CommandOrFlag_GetsOneLine(string arguments, string expected) => Assert.Equal(expected, LoadArguments(arguments.Split(' ')).ErrorOutput);
 
     [Theory]

@@ -81,7 +81,7 @@ internal static class GoFlagSyntax
         }
     }
 
-    private static string Unrecognized(string argument) => $"unknown command or argument \"{argument}\"";
+    public static string Unrecognized(string argument) => $"unknown command or argument \"{argument}\"";
 }
 
 /// <summary>A flag as it was given.</summary>
