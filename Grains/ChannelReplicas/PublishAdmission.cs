@@ -16,7 +16,18 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     /// <summary>No gateway repeats a batch after such a time.</summary>
     private static readonly TimeSpan ProducerSilence = TimeSpan.FromMinutes(10);
 
+    /// <summary>A limit is rarely met to the byte, so only refusals show that it is reached. They are reported for this long.</summary>
+    private static readonly TimeSpan RefusalMemory = TimeSpan.FromMinutes(1);
+
     private readonly Dictionary<ulong, PublishOrder> _orders = [];
+    private long _serverFullUntil;
+    private long _accountFullUntil;
+
+    /// <summary>Whether a batch was refused in the last minute for the limit of a server. Any thread.</summary>
+    public bool FoundServerFull => services.Now < Volatile.Read(ref _serverFullUntil);
+
+    /// <summary>The same for the limit of the account.</summary>
+    public bool FoundAccountFull => services.Now < Volatile.Read(ref _accountFullUntil);
 
     /// <summary>As the leader: adds to <c>due</c> the batches that may be proposed now, each gateway's in the order in which they were sent.</summary>
     public void Sequence(PublishProposal batch, List<Proposal> due)
@@ -57,6 +68,11 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         {
             channel.Tail.RefusedRuns?.Add(proposal.Header, channel.NowNanoseconds);
             OnDecided(proposal.Header);
+        }
+
+        if (reason is ReplicaUnavailability.ServerFull or ReplicaUnavailability.AccountFull)
+        {
+            Volatile.Write(ref reason == ReplicaUnavailability.ServerFull ? ref _serverFullUntil : ref _accountFullUntil, services.Now + RefusalMemory.Ticks);
         }
 
         return reason;

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
@@ -27,7 +28,7 @@ public sealed class GrainMetrics
         meter.CreateObservableUpDownCounter("bayou.streaming.streams.led", () => host.Services.Led.Value, "{stream}", "Streams that this server leads.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.streams.underreplicated", () => host.Registry.Placements.Count(channel => LacksReplica(channel.Value)), "{stream}",
-            "Streams with a replica on a server that is down, or with one on this server that is missing, damaged or stopped.");
+            "Streams with fewer replicas than they ask for, with one on a server that is down, or with one here that is missing, damaged or stopped.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.channels", () => host.Registry.PlacementCount, "{channel}", "The earlier name of bayou.streaming.streams.");
         meter.CreateObservableUpDownCounter(
@@ -86,6 +87,11 @@ public sealed class GrainMetrics
 
     private bool LacksReplica(ChannelPlacement placement)
     {
+        if (placement.Stream is { } stream && placement.Replicas.Count < stream.Replicas && !ServerStreams.IsOwn(stream.Name))
+        {
+            return true;
+        }
+
         var own = _host.Services.Peers.Current.Own;
         return placement.Replicas.Select(static replica => new ReplicaId(replica).Silo).Any(silo => silo == own
             ? _host.FindChannel(placement.Group) is null or { IsStopped: true } or { Room.AwaitsRoom: true }

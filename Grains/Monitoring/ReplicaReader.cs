@@ -1,5 +1,7 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Raft;
 using Bayou.Replication;
@@ -11,7 +13,15 @@ namespace Bayou.Grains.Monitoring;
 public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = null)
 {
     /// <summary>The disk costs a look at the length of each file.</summary>
-    public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with { Troubles = troubles?.List() };
+    public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with
+    {
+        Troubles =
+        [
+            .. troubles?.List() ?? [],
+            .. FindRefusals(static publishes => publishes.FoundServerFull, "a server is at max_file_store or max_memory_store"),
+            .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit"),
+        ],
+    };
 
     public async Task<IReadOnlyList<ReplicaStats>> ReadAsync()
     {
@@ -27,6 +37,25 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
     {
         Heard = [.. host.Services.Peers.Current.Silos.Keys.Where(IsHeard).Select(static silo => silo.Value).Order()],
     });
+
+    private ServerTrouble[] FindRefusals(Func<PublishAdmission, bool> hasRefused, string cause)
+    {
+        var names = host.Channels.Where(channel => hasRefused(channel.Publishes)).Select(static channel => channel.Name)
+            .OrderBy(static name => name.Value, StringComparer.Ordinal).ToList();
+        if (names is not [var first, ..])
+        {
+            return [];
+        }
+
+        var which = first.Described + (names.Count > 1 ? $" and {names.Count - 1} more have" : " has");
+        return
+        [
+            new($"{which} refused publishes in the last minute, since {cause}", "raise that limit, or purge a large stream or lower its limits")
+            {
+                Stream = StreamChannels.FindStream(first.Value),
+            },
+        ];
+    }
 
     private bool IsHeard(SiloNumber silo) => silo == host.Services.Peers.Current.Own || host.Services.Liveness.IsAlive(silo);
 

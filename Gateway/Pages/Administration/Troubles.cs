@@ -1,6 +1,7 @@
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -53,6 +54,19 @@ internal static class Troubles
                     $"{which} {(names.Count > 1 ? "have" : "has")} {what}",
                     $"{advice}; see \"bayou cluster groups --state {state}\"");
             }
+        }
+
+        // A group wants no more replicas than there are servers, so a removal leaves it whole. The server's own streams cannot be edited to ask for fewer.
+        var lacking = census.Channels.Where(static stream => !ServerStreams.IsOwn(stream.Name))
+            .Select(static stream => (stream.Name, Has: stream.Replicas, Asked: (int?)stream.ReadConfig()?["num_replicas"]))
+            .Where(static stream => stream.Has < stream.Asked).OrderBy(static stream => stream.Name, StringComparer.Ordinal).ToList();
+        if (lacking is [var first, ..])
+        {
+            var others = lacking.Count > 1 ? $", and {lacking.Count - 1} more {(lacking.Count > 2 ? "have" : "has")} too few" : "";
+            yield return new(
+                $"stream {first.Name} has {first.Has} of the {first.Asked} replicas that it asks for{others}",
+                $"start another server, or ask for fewer with \"bayou stream edit {first.Name} --replicas {first.Has}\"")
+            { Page = ["streams", first.Name] };
         }
 
         static string Names(List<string> servers) =>

@@ -84,6 +84,12 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
         Assert.All(rules, static rule => Assert.Contains($"`{rule["alert"].Text}`", SourceTree.Read("docs/operate/alerts.md"), StringComparison.Ordinal));
     }
 
+    /// <summary>A notification has the annotations of its rule, and not the manual.</summary>
+    [Fact]
+    public void EveryAlert_SaysWhatIsWrong_AndWhatToDo() => Assert.All(
+        YamlFile.ReadAll(SourceTree.Read("deploy/prometheus/alerts.yml"))[0]["groups"].Items.Single()["rules"].Items,
+        static rule => Assert.True(rule["annotations"]["summary"].Text.Length > 0 && rule["annotations"]["description"].Text.Length > 0, rule["alert"].Text));
+
     public async ValueTask DisposeAsync()
     {
         await _host.DisposeAsync();

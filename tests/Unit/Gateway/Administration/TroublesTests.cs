@@ -41,6 +41,16 @@ public sealed class TroublesTests
             "server c is not answering, so this list may lack something|S has too few replicas", Join(Troubles.OfCluster(cluster, new Census([], ["c"]))));
     }
 
+    [Theory]
+    [InlineData("S", 3, "")]
+    [InlineData("S", 2, "stream S has 2 of the 3 replicas that it asks for")]
+    [InlineData("APP/$MQTT_log", 2, "")]
+    public void StreamThatHasLostAReplicaToARemoval_IsNotWell(string name, int replicas, string expected)
+    {
+        var stream = Stream(name, 0) with { Replicas = replicas, Config = """{"num_replicas":3}"""u8.ToArray() };
+        Assert.Equal(expected, Join(Troubles.OfCluster(Three, new Census([stream], []))));
+    }
+
     [Fact]
     public void Metadata_AreNotCountedAsAStream()
     {

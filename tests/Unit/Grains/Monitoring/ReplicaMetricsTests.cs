@@ -24,4 +24,16 @@ public sealed class ReplicaMetricsTests
 
         await MemoryCluster.UntilAsync(() => meters.Read<int>(GrainMetrics.MeterName, Name) == 1);
     }
+
+    [Fact]
+    public async Task StreamThatAsksForMoreServersThanThereAre_HasTooFewReplicas()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(1);
+        using var meters = new TestMeters();
+        await cluster.CreateAsync("S", static stream => stream with { Replicas = 2 });
+        await cluster.CreateAsync("T");
+        var host = cluster.Servers.Single().Host;
+        _ = new GrainMetrics(meters.Factory, host, new SessionCount(), new ChannelCensus(host, deliveries: null!, TimeProvider.System));
+        Assert.Equal(1, meters.Read<int>(GrainMetrics.MeterName, Name));
+    }
 }

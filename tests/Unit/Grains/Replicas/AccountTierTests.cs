@@ -55,6 +55,20 @@ public sealed class AccountTierTests : IStorageQuotas
         Assert.Equal(2, Assert.Single(await monitoring.GetAccountUsageAsync("A")).Replicas);
     }
 
+    [Fact]
+    public async Task StreamThatItsAccountRefuses_NeedsAttention()
+    {
+        using var quotas = NewQuotas();
+        await using var cluster = await MemoryCluster.StartAsync(1, quotas: quotas);
+        var host = cluster.Servers.Single().Host;
+        await MemoryCluster.InsistAsync(async () => (await host.CreateStreamAsync(Stream)).Error is null);
+        await MemoryCluster.UntilAsync(() => FindCopies(cluster).Any());
+        await MemoryCluster.InsistAsync(async () => await MemoryCluster.SendAsync(FindCopies(cluster).Single()) is { Error: Refusals.AccountFull });
+
+        var trouble = Assert.Single((await new ReplicaReader(host).DescribeServerAsync(withDisk: false)).Troubles ?? []);
+        Assert.Equal("stream A/S has refused publishes in the last minute, since an account is at its limit", trouble.Problem);
+    }
+
     StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory) => new() { MaxBytes = replicas == 2 ? null : 0 };
 
     private static IEnumerable<ChannelReplica> FindCopies(MemoryCluster cluster) =>

@@ -30,6 +30,23 @@ public sealed class ServerRoomTests
     }
 
     [Fact]
+    public async Task StreamThatRefusesForLackOfRoom_NeedsAttention()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(1);
+        await cluster.CreateAsync("S");
+        await cluster.PublishAsync("S");
+        var server = cluster.Servers.Single();
+        var reader = new ReplicaReader(server.Host);
+        Assert.Empty((await reader.DescribeServerAsync(withDisk: false)).Troubles ?? []);
+
+        await LimitAsync(cluster, server, 1);
+        Assert.Equal(Refusals.ServerFull, (await MemoryCluster.SendAsync(server["S"])).Error);
+        var trouble = Assert.Single((await reader.DescribeServerAsync(withDisk: false)).Troubles ?? []);
+        Assert.Equal("S", trouble.Stream);
+        Assert.Contains("max_file_store", trouble.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task FullFollowerThatIsDown_HoldsUpNoPublish()
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
