@@ -64,6 +64,7 @@ public static class GrainServices
         {
             Remote = provider.GetService<IRemoteStreams>,
         });
+        services.TryAddSingleton<IReplicaScheduler>(PoolScheduler.Instance);
         services.AddSingleton(provider => new ReplicaHost(
             provider.GetRequiredService<ISiloStore>(),
             options,

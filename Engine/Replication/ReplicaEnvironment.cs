@@ -52,9 +52,15 @@ public interface IReplicaScheduler
 
     /// <summary>Runs a job that may wait for the disk, away from the workers. It handles its own failures.</summary>
     void RunLong(Func<Task> job);
+
+    /// <summary>
+    /// Runs a step of the store's upkeep that waits long for the disk, or for another such step. The pool has one thread for each core at first, so two of
+    /// these on it would stop every client of a small machine. A simulation runs the step at once.
+    /// </summary>
+    Task<T> RunBlockingAsync<T>(Func<T> step) => Task.FromResult(step());
 }
 
-/// <summary>Runs workers and long jobs on the threads of the pool.</summary>
+/// <summary>Runs workers and long jobs on the threads of the pool, and each blocking step on a thread of its own.</summary>
 internal sealed class PoolScheduler : IReplicaScheduler
 {
     public static readonly PoolScheduler Instance = new();
@@ -64,4 +70,7 @@ internal sealed class PoolScheduler : IReplicaScheduler
     public void StartJournal(ISiloStore store) => store.Start();
 
     public void RunLong(Func<Task> job) => _ = Task.Run(job);
+
+    public Task<T> RunBlockingAsync<T>(Func<T> step) => Task.Factory.StartNew(
+        step, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
 }

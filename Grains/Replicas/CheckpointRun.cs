@@ -10,7 +10,8 @@ namespace Bayou.Grains.Replicas;
 /// own worker, where its messages and its state are consistent.
 /// </summary>
 internal sealed class CheckpointRun(
-    ISiloStore store, Func<GroupId, ReplicaWorker> workerOf, Func<GroupId, Replica?> find, UnclaimedGroups unclaimed, ChannelRegistry channels) : IDisposable
+    ISiloStore store, IReplicaScheduler scheduler, Func<GroupId, ReplicaWorker> workerOf, Func<GroupId, Replica?> find, UnclaimedGroups unclaimed,
+    ChannelRegistry channels) : IDisposable
 {
     private readonly SemaphoreSlim _underWay = new(1, 1);
 
@@ -21,7 +22,7 @@ internal sealed class CheckpointRun(
         {
             // The metadata that removed these replicas was applied before they were let go, so this checkpoint will hold it.
             var letGo = channels.LetGo;
-            var checkpoint = store.BeginCheckpoint();
+            var checkpoint = await scheduler.RunBlockingAsync(store.BeginCheckpoint);
             foreach (var group in checkpoint.DirtyGroups)
             {
                 // Look the replica up on its worker, where it changes hands: another thread could find it with neither owner, and leave it out of the
@@ -33,7 +34,11 @@ internal sealed class CheckpointRun(
                 }
             }
 
-            checkpoint.Complete();
+            await scheduler.RunBlockingAsync(() =>
+            {
+                checkpoint.Complete();
+                return true;
+            });
             await channels.DeleteAsync(letGo);
         }
         finally

@@ -66,7 +66,7 @@ internal sealed class CompactionRun(ISiloStore store, ReplicaServices services, 
         await _underWay.WaitAsync();
         try
         {
-            return store.Compact(StepBytes);
+            return await services.Scheduler.RunBlockingAsync(() => store.Compact(StepBytes));
         }
         finally
         {

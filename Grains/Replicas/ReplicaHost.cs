@@ -104,7 +104,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _requests = new GatewayRequests(this);
         _formation = new FormationDriver(CreateFormation(), cluster, _services, _starts, environment.Network, this);
         _handOver = new HandOver(_workers, _services);
-        _checkpoints = new CheckpointRun(store, WorkerOf, ReplicaOf, _unclaimed, _channels);
+        _checkpoints = new CheckpointRun(store, _services.Scheduler, WorkerOf, ReplicaOf, _unclaimed, _channels);
         _compactions = new CompactionRun(store, _services, options.CompactionRate, fail);
         _sealTimer = environment.Time.CreateTimer(
             static store => ((ISiloStore)store!).Files?.Seal(), store, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

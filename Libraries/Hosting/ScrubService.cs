@@ -1,4 +1,5 @@
 using Bayou.Records;
+using Bayou.Replication;
 using Bayou.Storage;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -8,7 +9,8 @@ namespace Bayou.Hosting;
 /// <summary>
 /// Slowly and repeatedly reads everything on disk, so that damage in unread data is found while another replica, or a backup, can still mend it.
 /// </summary>
-internal sealed partial class ScrubService(SiloStore store, TimeSpan interval, TimeProvider time, ILogger<ScrubService> logger) : BackgroundService
+internal sealed partial class ScrubService(SiloStore store, TimeSpan interval, IReplicaScheduler scheduler, TimeProvider time, ILogger<ScrubService> logger)
+    : BackgroundService
 {
     /// <summary>Delay before the first pass, since a start needs the disk for other work.</summary>
     public static readonly TimeSpan FirstDelay = TimeSpan.FromHours(1);
@@ -41,7 +43,7 @@ internal sealed partial class ScrubService(SiloStore store, TimeSpan interval, T
         var bytes = 0L;
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            var step = store.Scrub(BytesPerSecond);
+            var step = await scheduler.RunBlockingAsync(() => store.Scrub(BytesPerSecond));
             bytes += step.Bytes;
             if (step.FaultCount > 0)
             {

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Bayou.Hosting;
 using Bayou.Records;
+using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.Unit.Storage;
@@ -18,6 +19,7 @@ public sealed class ScrubServiceTests : IDisposable
 
     private readonly MemoryDisk _disk = new();
     private readonly SiloStore _store;
+    private readonly CountingScheduler _scheduler = new();
     private readonly SteppedTime _time = new();
     private readonly FakeLogger<ScrubService> _log = new();
 
@@ -42,7 +44,7 @@ public sealed class ScrubServiceTests : IDisposable
     [Fact]
     public async Task Damage_IsFoundInThePassAfterIt()
     {
-        using var scrub = new ScrubService(_store, Week, _time, _log);
+        using var scrub = new ScrubService(_store, Week, _scheduler, _time, _log);
         await scrub.StartAsync(TestContext.Current.CancellationToken);
         var found = new List<GroupId>();
         _store.FaultFound += found.Add;
@@ -58,16 +60,34 @@ public sealed class ScrubServiceTests : IDisposable
         await _time.NextAsync();
         Assert.Equal([LogLevel.Debug, LogLevel.Error, LogLevel.Debug], _log.Collector.GetSnapshot().Select(record => record.Level));
         Assert.Equal([Orders], found);
+        Assert.Equal(2, _scheduler.BlockingCount);
         await scrub.StopAsync(TestContext.Current.CancellationToken);
     }
 
     [Fact]
     public async Task IntervalOfZero_MeansNever()
     {
-        using var scrub = new ScrubService(_store, TimeSpan.Zero, _time, _log);
+        using var scrub = new ScrubService(_store, TimeSpan.Zero, _scheduler, _time, _log);
         await scrub.StartAsync(TestContext.Current.CancellationToken);
         await scrub.ExecuteTask!.WaitAsync(TestContext.Current.CancellationToken);
         Assert.Equal(0, _log.Collector.Count);
+    }
+
+    private sealed class CountingScheduler : IReplicaScheduler
+    {
+        public int BlockingCount { get; private set; }
+
+        public Task<T> RunBlockingAsync<T>(Func<T> step)
+        {
+            BlockingCount++;
+            return Task.FromResult(step());
+        }
+
+        public void Schedule(IThreadPoolWorkItem worker) => throw new NotSupportedException();
+
+        public void StartJournal(ISiloStore store) => throw new NotSupportedException();
+
+        public void RunLong(Func<Task> job) => throw new NotSupportedException();
     }
 
     /// <summary>A clock that stands still while there is work, and then jumps to the next timer.</summary>

@@ -12,6 +12,9 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
     /// <summary>Called with the path when a file is looked for: the place for what another thread does at that moment.</summary>
     public Action<string>? Looking { get; set; }
 
+    /// <summary>Called before each sync of the whole disk, on its thread.</summary>
+    public Action? SyncingAll { get; init; }
+
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -48,7 +51,11 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
 
     public void SyncDirectory(string path) => Count(() => disk.SyncDirectory(path));
 
-    public void SyncAll() => Count(disk.SyncAll);
+    public void SyncAll()
+    {
+        SyncingAll?.Invoke();
+        Count(disk.SyncAll);
+    }
 
     public void Dispose() => disk.Dispose();
 
