@@ -84,6 +84,9 @@ public static class FormatLevels
     /// <summary>A server that knows this level answers whether an empty one may replace a member. The level need not be in force.</summary>
     public const int Replacements = 5;
 
+    /// <summary>A leader that knows this level ends a removal without giving a vote to a server that is down. The level need not be in force.</summary>
+    public const int PostponedVotes = 5;
+
     /// <summary>A server that knows this level tells channels later of a session that has ended. The level need not be in force.</summary>
     public const int Leftovers = 5;
 

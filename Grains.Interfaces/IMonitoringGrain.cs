@@ -59,7 +59,10 @@ public interface ISiloGrain : IGrainWithStringKey
     [Alias("DescribeReplicas"), ResponseTimeout("00:00:02")]
     Task<IReadOnlyList<ReplicaStats>> DescribeReplicasAsync();
 
-    /// <summary>Transfers the leadership of a group from this silo to the silo with the given number. True once this silo no longer leads the group.</summary>
+    /// <summary>
+    /// Transfers the leadership of a group from this silo to the silo with the given number. True once this silo no longer leads the group. With its own
+    /// number the silo stands for election in a group without a leader, and answers whether there is one; a released silo does nothing.
+    /// </summary>
     [Alias("Transfer"), ResponseTimeout("00:00:05")]
     Task<bool> TransferAsync(ulong group, ulong target);
 

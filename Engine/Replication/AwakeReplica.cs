@@ -64,7 +64,7 @@ internal sealed partial class AwakeReplica
         _node = asleep is { } state ? RaftNode.Wake(state, options, _log) : new RaftNode(options, _log);
         _voters = new VoterWatch(_node, replica, services);
         _campaigns = new Campaigns(_node, replica, services);
-        _duties = new LeaderDuties(replica, services, position, _node);
+        _duties = new LeaderDuties(replica, services, position, _node, _repair);
         if (_node.Role == RaftRole.Leader)
         {
             _electedTerm = _node.Term;

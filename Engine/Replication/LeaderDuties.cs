@@ -2,6 +2,7 @@ using Bayou.Raft;
 using Bayou.Raft.Membership;
 using Bayou.Raft.Replication;
 using Bayou.Replication.Peers;
+using Bayou.Replication.Repair;
 
 namespace Bayou.Replication;
 
@@ -9,7 +10,7 @@ namespace Bayou.Replication;
 /// Periodic work of a leader outside its state machine: brings the group to its wanted membership, proposes digest marks so that replicas compare their state,
 /// and gives up snapshots that a follower does not fetch.
 /// </summary>
-internal sealed class LeaderDuties(Replica replica, ReplicaServices services, ReplicaPosition position, RaftNode node)
+internal sealed class LeaderDuties(Replica replica, ReplicaServices services, ReplicaPosition position, RaftNode node, SegmentRepair repair)
 {
     /// <summary>How long a follower may take to ask for the first, or the next, piece of a snapshot.</summary>
     private const int SnapshotTimeoutTicks = 20;
@@ -71,6 +72,9 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
             return;
         }
 
+        // The other copies go for good, so the one that stays is read once before. Its damage may not have been met since this silo's start.
+        var staysAlone = wanted.Voters is [var only] && only == node.Id && replica.Messages is not null;
+        repair.IsVerified &= staysAlone;
         if (MembershipPlan.Successor(node.ConfState, node.Id, wanted.Voters, IsCaughtUp) is { } successor)
         {
             // One transfer at a time: the node gives up a successor that does not take over in time, and only then is another asked.
@@ -81,7 +85,12 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         }
         else if (MembershipPlan.Next(node.ConfState, wanted.Voters, wanted.Learners, IsCaughtUp) is { } change)
         {
-            if (!change.Steps.Any(LetsGoOfSource))
+            var letsGo = change.Steps.Any(LetsGoOfSource);
+            if (letsGo && staysAlone && !repair.IsVerified)
+            {
+                repair.Verify();
+            }
+            else if (!letsGo || !repair.IsNeeded)
             {
                 node.ProposeConfChange(change);
             }
@@ -92,9 +101,9 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         }
     }
 
-    /// <summary>Whether a step removes a voter from which this replica may yet mend its segments. It could be the last one that has those messages.</summary>
-    private bool LetsGoOfSource(ConfChangeStep step) => step.Kind == ConfChangeKind.Remove && replica.Messages is { Faults.Count: > 0 }
-        && step.Replica != node.Id && node.ConfState.Voters.Contains(step.Replica) && services.Liveness.IsAlive(new ReplicaId(step.Replica).Silo);
+    /// <summary>Whether a step removes a voter from which this replica could mend its segments. One that is down may only be restarting.</summary>
+    private bool LetsGoOfSource(ConfChangeStep step) => step.Kind == ConfChangeKind.Remove && step.Replica != node.Id
+        && node.ConfState.Voters.Contains(step.Replica) && !services.Peers.Current.IsGone(new ReplicaId(step.Replica).Silo);
 
     private bool IsCaughtUp(ulong id)
     {

@@ -16,6 +16,7 @@ internal sealed record ReplicaServices(
     IReplicationObserver Observer)
 {
     private readonly long _started = Time.GetTimestamp();
+    private Task _lastTurn = Task.CompletedTask;
 
     /// <summary>Which formats may be written.</summary>
     public ClusterLevel Level { get; } = new(Store.KnownLevel, Store.Level);
@@ -49,6 +50,25 @@ internal sealed record ReplicaServices(
 
     /// <summary>Whether this silo's wall clock agrees with the other silos' clocks, so that it may be used to judge the age of messages.</summary>
     public bool IsClockTrusted => Liveness.OwnClockAhead().Duration() <= Options.MaxClockDeviation;
+
+    /// <summary>Runs a long job after the earlier ones of this method. Thousands at once would take all threads from the workers. Any thread.</summary>
+    public void RunInTurn(Action job)
+    {
+        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var before = Interlocked.Exchange(ref _lastTurn, turn.Task);
+        Scheduler.RunLong(async () =>
+        {
+            await before;
+            try
+            {
+                job();
+            }
+            finally
+            {
+                turn.SetResult();
+            }
+        });
+    }
 }
 
 /// <summary>How many channels this silo leads. Any thread.</summary>

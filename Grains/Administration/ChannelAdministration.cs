@@ -53,6 +53,7 @@ public sealed partial class ChannelAdministration(
         });
         if (!dryRun && error is null)
         {
+            await host.PrepareZonesAsync();
             error = (await host.Metadata.CreateChannelAsync(channel, options.MaxChannels, replicas)).Error;
             await host.Metadata.PassBarrierAsync();
         }

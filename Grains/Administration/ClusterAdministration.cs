@@ -28,17 +28,30 @@ public sealed partial class ClusterAdministration(
     public Task<AdminResult> TransferAsync(string group, string? to, bool dryRun) => DecideAsync(async (known, summary) =>
     {
         var plan = TransferPlan.Of(group, to, summary);
-        if (plan.Refusal is { } refusal)
+        if (plan is { Refusal: null, From: null })
         {
-            return refusal;
+            // An idle group has no leader. The successor stands for election, and takes over from the winner if that is another one.
+            var elected = new AdminResult { Outcome = AdminOutcome.Done, Message = $"Group {plan.Group} goes to {plan.To}." };
+            if (dryRun)
+            {
+                return elected;
+            }
+
+            await AskToTransferAsync(known, plan, plan.To);
+            (known, summary) = await LookAsync(withDisks: false);
+            plan = TransferPlan.Of(group, plan.To, summary);
+            if (plan.Refusal?.Outcome == AdminOutcome.Unchanged)
+            {
+                return elected;
+            }
         }
 
-        var target = known.Metadata.Silos.Present.First(silo => known.NameOf(silo) == plan.To);
-        var isDone = dryRun || (await silos.AskAsync(
-            [plan.From],
-            [],
-            _ => host.TransferAsync(new GroupId(plan.Group), target),
-            (_, silo) => silo.TransferAsync(plan.Group, target.Value))).GetValueOrDefault(plan.From);
+        if (plan is not { Refusal: null, From: { } leader })
+        {
+            return plan.Refusal ?? new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"Group {plan.Group} has elected no leader yet." };
+        }
+
+        var isDone = dryRun || await AskToTransferAsync(known, plan, leader);
         return isDone
             ? new AdminResult { Outcome = AdminOutcome.Done, Message = $"Group {plan.Group} goes from {plan.From} to {plan.To}." }
             : new AdminResult
@@ -76,6 +89,14 @@ public sealed partial class ClusterAdministration(
             ? new Change(command, $"{node} takes part in full, and gets its share of the replicas.")
             : Change.None($"{node} takes part in full already.");
     });
+
+    private async Task<bool> AskToTransferAsync(ClusterView known, TransferPlan plan, string node)
+    {
+        var target = known.Metadata.Silos.Present.First(silo => known.NameOf(silo) == plan.To);
+        var answers = await silos.AskAsync(
+            [node], [], _ => host.TransferAsync(new GroupId(plan.Group), target), (_, silo) => silo.TransferAsync(plan.Group, target.Value));
+        return answers.GetValueOrDefault(node);
+    }
 
     /// <summary>Plans and proposes one metadata command that concerns a node.</summary>
     private Task<AdminResult> ChangeAsync(string node, bool dryRun, Planner plan) => DecideAsync(async (known, summary) =>

@@ -1,5 +1,7 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -33,6 +35,11 @@ internal static class RemovalCheck
         if (voters.Count == 0 || !known.HasMajority(voters))
         {
             return $"Without {name} the metadata would have no majority of live voters.";
+        }
+
+        if (FindStalledVote(silo, present, after, known) is { } stalled)
+        {
+            return stalled;
         }
 
         if (!known.IsAlive(silo))
@@ -110,6 +117,12 @@ internal static class RemovalCheck
                 // Of two voters, each has everything that was committed.
                 doubtful.AddRange(placement is { Replicas.Count: 2, Leaving.Count: 0 } && holders.Exists(IsAlive) ? [] : [channel]);
             }
+            else if (holders.Exists(replica => known.Find(placement.Group.Value, replica) is { Role: ReplicaRole.Leader, IsDamaged: true }))
+            {
+                // Such a leader keeps a voter for as long as its silo is in the cluster.
+                losses.Released.Add(channel);
+                doubtful.AddRange(holders.Exists(replica => IsWholeCopy(placement.Group.Value, replica)) ? [] : [channel]);
+            }
             else if (!after.Channels[channel].Replicas.All(IsAlive))
             {
                 losses.Released.Add(channel);
@@ -131,6 +144,20 @@ internal static class RemovalCheck
         return losses;
 
         bool IsAlive(ulong replica) => known.IsAlive(new ReplicaId(replica).Silo);
+
+        bool IsWholeCopy(ulong group, ulong replica) => known.Find(group, replica) is { IsDamaged: false } && !known.IsVoteless(group, replica);
+    }
+
+    /// <summary>An older leader of the metadata takes a vote away only when its successor can vote. Meanwhile that one could not be removed either.</summary>
+    private static string? FindStalledVote(SiloNumber silo, IReadOnlyList<ulong> present, MetadataStateMachine after, ClusterView known)
+    {
+        var voters = present.Select(static voter => new ReplicaId(voter).Silo).ToList();
+        var heirs = after.Voters.Select(static voter => new ReplicaId(voter).Silo).Except(voters).ToList();
+        var older = voters.Find(voter => voter != silo && known.IsAlive(voter) && known.LevelOf(voter) < FormatLevels.PostponedVotes);
+        return older == SiloNumber.None || !voters.Contains(silo) || known.Metadata.Silos.All[silo].IsLeaving || heirs.Count == 0 || heirs.Exists(known.IsAlive)
+            ? null
+            : $"The vote of {known.NameOf(silo)} in the metadata would go to {known.NameOf(heirs[0])}, which is down, and an older release would wait for it. "
+                + $"Start {known.NameOf(heirs[0])}, remove it first, or upgrade {known.NameOf(older)}.";
     }
 
     /// <summary>Whether a group has no leader, and could elect one only with the vote of a damaged replica, which may wait for the lost silo.</summary>

@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>A planned leadership transfer for a group, or the reason why there is none. Pure.</summary>
-internal sealed record TransferPlan(ulong Group, string From, string To)
+/// <summary>A planned leadership transfer for a group, or the reason why there is none. <c>From</c> is null if the group has no leader. Pure.</summary>
+internal sealed record TransferPlan(ulong Group, string? From, string To)
 {
     /// <summary>The number of the metadata group, written so that no channel can have it as its name.</summary>
     public const string Metadata = " 0";
@@ -36,12 +36,13 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
             return Refuse(AdminOutcome.NotFound, $"The cluster has no node {to}.", [.. cluster.Silos.Select(silo => silo.NodeId)]);
         }
 
-        if (found.Leader is not { } leader)
+        var leader = found.Leader;
+        if (leader is null && !found.Quorum)
         {
             return Refuse(AdminOutcome.Unavailable, $"Group {found.Group} has no leader now.");
         }
 
-        if (leader == to)
+        if (leader is not null && leader == to)
         {
             return Refuse(AdminOutcome.Unchanged, $"{to} leads group {found.Group} already.");
         }
@@ -65,7 +66,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
     private static List<string> Successors(GroupSummary group, ClusterSummary cluster, ulong leaderNumber) =>
     [
         .. group.Replicas
-            .Where(replica => replica is { Voter: true, Leader: false, State: ReplicaState.Ok, Lag: <= MaxLag })
+            .Where(replica => replica is { Voter: true, Leader: false, State: ReplicaState.Ok } && (group.Leader is null || replica.Lag <= MaxLag))
             .Join(cluster.Silos.Where(silo => silo is { Drained: false, Leaving: false }), replica => replica.NodeId, silo => silo.NodeId, (_, silo) => silo)
             .OrderBy(silo => silo.Leaders).ThenBy(silo => silo.Number < leaderNumber).ThenBy(silo => silo.Number)
             .Select(silo => silo.NodeId),

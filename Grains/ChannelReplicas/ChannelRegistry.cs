@@ -117,7 +117,7 @@ internal sealed class ChannelRegistry(
     /// <summary>Where the channel of a group is; null as long as this silo has not heard of it.</summary>
     public ChannelPlacement? PlacementOf(GroupId group) => _placementsByGroup.GetValueOrDefault(group);
 
-    /// <summary>Names of the silos that may lead a channel: the known leader first, then the live silos that are to have replicas.</summary>
+    /// <summary>Names of the silos that may lead a channel: the known leader, the live silos that are to have replicas, then those with leaving ones.</summary>
     public IEnumerable<string> LeaderCandidates(ChannelPlacement? placement)
     {
         if (placement is null)
@@ -131,7 +131,7 @@ internal sealed class ChannelRegistry(
         }
 
         var current = services.Peers.Current;
-        foreach (var silo in placement.Replicas.Select(replica => new ReplicaId(replica).Silo)
+        foreach (var silo in placement.Replicas.Concat(placement.Leaving).Select(replica => new ReplicaId(replica).Silo)
             .OrderBy(silo => services.Stopped.HasStopped(placement.Group, silo)))
         {
             if ((silo == current.Own || services.Liveness.IsAlive(silo)) && current.NameOf(silo) is { } name)

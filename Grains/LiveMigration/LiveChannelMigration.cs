@@ -107,6 +107,7 @@ public sealed partial class LiveChannelMigration(
         await _creating.WaitAsync(end);
         try
         {
+            await Host.PrepareZonesAsync();
             if ((await Host.Metadata.CreateChannelAsync(name, streaming.MaxChannels, Host.Services.Options.Replicas)).Error is { } error)
             {
                 throw new SourceException($"it cannot be created here: {error}");

@@ -97,15 +97,19 @@ public sealed partial class ReplicaHost
             return await FindStreamChannelAsync(name);
         }
 
-        // During an upgrade the channel is placed without regard to zones, as earlier versions did.
+        await PrepareZonesAsync();
+        return await (ChannelKey.Parse(name.Value).Account == ChannelKey.Global
+            ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
+            : CreateInAccountAsync(name, maxChannels));
+    }
+
+    /// <summary>Call before a channel is created. During an upgrade it is placed without regard to zones, as earlier versions did.</summary>
+    internal async Task PrepareZonesAsync()
+    {
         if (HasZones && _services.Options.Replicas > 1 && await RequireLevelAsync(FormatLevels.Zones) is null)
         {
             await WaitForZonesAsync();
         }
-
-        return await (ChannelKey.Parse(name.Value).Account == ChannelKey.Global
-            ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
-            : CreateInAccountAsync(name, maxChannels));
     }
 
     /// <summary>Gives the silos that are up a moment to tell their tags. Only once, since one of an earlier version or without zones never does.</summary>

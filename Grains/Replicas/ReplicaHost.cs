@@ -393,8 +393,29 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
     }
 
-    /// <summary>Transfers the leadership of a group to another silo. True once this silo no longer leads the group, false if it still does.</summary>
-    internal Task<bool> TransferAsync(GroupId group, SiloNumber target) => _handOver.TransferAsync(WorkerOf(group), group, target);
+    /// <inheritdoc cref="ISiloGrain.TransferAsync"/>
+    internal async Task<bool> TransferAsync(GroupId group, SiloNumber target)
+    {
+        if (target != _services.Peers.Current.Own)
+        {
+            return await _handOver.TransferAsync(WorkerOf(group), group, target);
+        }
+
+        if (ReplicaOf(group) is not { } replica)
+        {
+            return false;
+        }
+
+        try
+        {
+            await replica.PassBarrierAsync();
+            return true;
+        }
+        catch (ReplicaUnavailableException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Takes a last checkpoint. The store stays open: the code that opened it has to close it.</summary>
     public async ValueTask DisposeAsync()

@@ -16,6 +16,9 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
     private const int TicksBetweenTries = 10;
     private const int TicksBeforeReport = 100;
 
+    /// <summary>A disk that has failed a read is not asked for everything again at once.</summary>
+    private const int TicksAfterFailedRead = 600;
+
     private int _ticks;
     private bool _isReported;
     private int _tries;
@@ -24,9 +27,13 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
     private SegmentFetch? _fetch;
     private bool _isPreparing;
     private bool _isVerifying;
+    private long _nextVerification;
 
     /// <summary>Whether any segment of this replica is known to be damaged.</summary>
     public bool IsNeeded => replica.Messages is { Faults.Count: > 0 };
+
+    /// <summary>Set when <see cref="Verify"/> has read everything, so that <see cref="IsNeeded"/> knows of all damage.</summary>
+    public bool IsVerified { get; set; }
 
     /// <summary>
     /// Starts or continues a repair. None starts while <paramref name="isBusy"/>: a snapshot is replacing the segments, which mends them too.
@@ -85,30 +92,31 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         }
     }
 
-    /// <summary>
-    /// Another replica got damaged data from this one. Finds the damage by reading everything, off the worker, since ordinary reads may not reach it for a long
-    /// time.
-    /// </summary>
+    /// <summary>Finds damage by reading everything, off the worker, since ordinary reads may not reach it for a long time.</summary>
     public void Verify()
     {
-        if (replica.Messages is null || _isVerifying)
+        if (replica.Messages is null || _isVerifying || services.Now < _nextVerification)
         {
             return;
         }
 
         _isVerifying = true;
-        services.Scheduler.RunLong(() =>
+        services.RunInTurn(() =>
         {
+            var isRead = false;
             try
             {
                 services.Store.Files?.Verify(replica.Group);
+                isRead = true;
+            }
+            catch (ObjectDisposedException)
+            {
+                // The server has stopped meanwhile.
             }
             finally
             {
-                replica.Post(new WorkerAction(_ => _isVerifying = false));
+                replica.Post(new WorkerAction(_ => EndVerification(isRead)));
             }
-
-            return Task.CompletedTask;
         });
     }
 
@@ -119,6 +127,12 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         {
             End();
         }
+    }
+
+    private void EndVerification(bool isRead)
+    {
+        (_isVerifying, IsVerified) = (false, isRead);
+        _nextVerification = isRead ? 0 : services.Now + (TicksAfterFailedRead * services.Options.Tick.Ticks);
     }
 
     private void AskForManifest(RaftNode node)

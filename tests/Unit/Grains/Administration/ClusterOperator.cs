@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Placement;
+using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Unit.Grains.Replicas;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -28,10 +29,16 @@ internal static class ClusterOperator
 
     public static SiloCalls CallsAt(this MemoryCluster cluster, string name)
     {
-        var grains = Proxy.Of<IGrainFactory>((_, key) => Proxy.Of<ISiloGrain>((method, _) =>
+        var grains = Proxy.Of<IGrainFactory>((_, key) => Proxy.Of<ISiloGrain>((method, arguments) =>
         {
-            var reader = new ReplicaReader(cluster.Named((string)key[0]!).Host);
-            return method == nameof(ISiloGrain.DescribeReplicasAsync) ? reader.ReadAsync() : reader.DescribeServerAsync(withDisk: false);
+            var host = cluster.Named((string)key[0]!).Host;
+            var reader = new ReplicaReader(host);
+            return method switch
+            {
+                nameof(ISiloGrain.TransferAsync) => host.TransferAsync(new GroupId((ulong)arguments[0]!), new SiloNumber((ulong)arguments[1]!)),
+                nameof(ISiloGrain.DescribeReplicasAsync) => (Task)reader.ReadAsync(),
+                _ => reader.DescribeServerAsync(withDisk: false),
+            };
         }));
         return new SiloCalls(cluster.Named(name).Host, grains, TimeProvider.System, NullLogger<SiloCalls>.Instance);
     }

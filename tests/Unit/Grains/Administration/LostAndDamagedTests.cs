@@ -152,37 +152,88 @@ public sealed class LostAndDamagedTests
     }
 
     [Fact]
-    public async Task StreamThatShrinksToADamagedReplica_KeepsTheOtherUntilThatIsMended()
+    public async Task RemovalOfALostServer_Ends_AlsoIfTheOthersCannotMendEachOther()
     {
-        await using var cluster = await MemoryCluster.StartAsync(2);
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var (holders, _) = await LoseAsync(cluster, "WW");
+        holders[1..].ForEach(name => LoseSegment(cluster, name));
+        await RestartAsync(cluster, holders[1..]);
+        await cluster.LeaderAsync("S");
+
+        Assert.StartsWith(Doubt, (await cluster.RemoveAsync(holders[0], at: holders[1])).Warnings[0], StringComparison.Ordinal);
+        var server = cluster.Named(holders[1]);
+        await MemoryCluster.UntilAsync(() => !server.Host.IsMember(holders[0]) && server["S"].Replica.Membership.Voters.Count == 2);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task StreamThatShrinksToADamagedReplica_KeepsTheOtherUntilThatIsMended(bool otherRestarts)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
         await cluster.RaiseAsync(FormatLevels.Resizing);
-        await LoseAsync(cluster, "W");
-        LoseSegment(cluster, "s0");
+        var (holders, _) = await LoseAsync(cluster, "W");
+        LoseSegment(cluster, holders[0]);
 
         // The repair takes long, as that of a large stream does.
         cluster.LostLane = PeerLane.Bulk;
         await cluster.RestoreAsync();
-        var damaged = cluster.Named("s0");
-        await MemoryCluster.InsistAsync(async () => damaged.Host.AbsentPeers.Count == 0
-            && (await damaged.Host.Metadata.ResizeStreamAsync(ClusterOperator.Settings("S", replicas: 1), damaged.Host.Life.Silo)).Error is null);
-        await MemoryCluster.UntilAsync(() => damaged["S"].IsLeading);
+        var damaged = cluster.Named(holders[0]);
+        var replica = damaged["S"].Replica;
+        await ShrinkToAsync(damaged);
+        await MemoryCluster.UntilAsync(() => replica.IsLeading);
 
         // The leader looks at the wanted members once in each of its ticks.
-        var (replica, looks) = (damaged["S"].Replica, 0);
-        var wanted = replica.WantedMembers;
+        var (wanted, looks) = (replica.WantedMembers, 0);
         await replica.QueryAsync(() => replica.WantedMembers = () => Interlocked.Increment(ref looks) > 0 ? wanted() : null);
-        await MemoryCluster.UntilAsync(() => Volatile.Read(ref looks) > 50 || replica.IsAlone);
+        if (otherRestarts)
+        {
+            await cluster.EndAsync(isKilled: false, cluster.Named(holders[1]));
+            damaged.Host.OnLinkDown(holders[1]);
+            Volatile.Write(ref looks, 0);
+            await MemoryCluster.UntilAsync(() => Volatile.Read(ref looks) > 10 || !replica.IsLeading);
+            await cluster.RestoreAsync();
+            Volatile.Write(ref looks, 0);
+        }
+
+        await MemoryCluster.UntilAsync(() => Volatile.Read(ref looks) > 100 || replica.IsAlone);
         Assert.False(replica.IsAlone);
 
         cluster.LostLane = null;
         await MemoryCluster.UntilAsync(() => replica is { IsAlone: true, IsDamaged: false });
     }
 
-    private static void LoseSegment(MemoryCluster cluster, string server)
+    [Fact]
+    public async Task StreamThatShrinksToOneReplica_MendsDamageThatNoReaderHasMet()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2);
+        await cluster.RaiseAsync(FormatLevels.Resizing);
+        await cluster.PlaceAsync("S", replicas: 2);
+        var (server, last) = (cluster.Named("s0"), await cluster.StoreAsync("S"));
+        await MemoryCluster.UntilAsync(() => server["S"]?.LastSequence == last);
+        var replica = server["S"].Replica;
+        await replica.QueryAsync(replica.Messages!.Describe);
+        using (var file = cluster.DiskOf("s0").Open(SegmentOf(cluster, "s0")))
+        {
+            var bytes = new byte[file.Length];
+            file.Write("M"u8, bytes.AsSpan(0, file.Read(bytes, 0)).IndexOf("message"u8));
+        }
+
+        await ShrinkToAsync(server);
+        await MemoryCluster.UntilAsync(() => replica.IsAlone);
+        Assert.Equal(0, server.Host.Services.Store.Files!.Verify(replica.Group).FaultCount);
+    }
+
+    private static Task ShrinkToAsync(MemoryCluster.Server server) => MemoryCluster.InsistAsync(async () => server.Host.AbsentPeers.Count == 0
+        && (await server.Host.Metadata.ResizeStreamAsync(ClusterOperator.Settings("S", replicas: 1), server.Host.Life.Silo)).Error is null);
+
+    private static void LoseSegment(MemoryCluster cluster, string server) => cluster.DiskOf(server).Delete(SegmentOf(cluster, server));
+
+    private static string SegmentOf(MemoryCluster cluster, string server)
     {
         var disk = cluster.DiskOf(server);
         var folder = $"seg/{Assert.Single(disk.List("seg"))}";
-        disk.Delete($"{folder}/{disk.List(folder).Single(static name => name.EndsWith(".seg", StringComparison.Ordinal))}");
+        return $"{folder}/{disk.List(folder).Single(static name => name.EndsWith(".seg", StringComparison.Ordinal))}";
     }
 
     /// <summary>Starts three servers with a stream that may not be on the last one.</summary>

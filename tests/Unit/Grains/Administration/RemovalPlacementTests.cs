@@ -125,6 +125,25 @@ public sealed class RemovalPlacementTests
         Assert.Equal((true, 3, true), (placement.Group > lost.Group, placement.Replicas.Count, placement.IsKeptOn(cluster.Named("s4").Host.Life.Silo)));
     }
 
+    [Fact]
+    public async Task OnlyReplicaThatMovesToAServerThatIsDown_IsStillFound()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.RaiseAsync(FormatLevels.Placement);
+        var holder = cluster.Named(Assert.Single(await cluster.PlaceAsync("S", replicas: 1)));
+        var others = cluster.Servers.Where(server => server != holder).ToList();
+        var (asked, group) = (others[0], holder.PlacementOf("S")!.Group);
+        await cluster.EndAsync(isKilled: false, others[1]);
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            var move = new MoveReplica { Group = group.Value, Silo = holder.Host.Life.Silo.Value, Absent = { asked.Host.Life.Silo.Value } };
+            await asked.Host.Metadata.MoveAsync([move]);
+            return asked.PlacementOf("S")!.Leaving.Count == 1 && asked.Host.AbsentPeers.SequenceEqual([others[1].Name]);
+        });
+
+        Assert.Equal([holder.Name], asked.Host.Registry.LeaderCandidates(asked.PlacementOf("S")));
+    }
+
     private static async Task<MemoryCluster> StartAsync(int size, string zoneTag, Func<string, string> zoneOf)
     {
         var cluster = await MemoryCluster.StartAsync(size, tagsOf: name => [zoneOf(name)], zoneTag: zoneTag);

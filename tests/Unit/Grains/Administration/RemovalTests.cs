@@ -150,6 +150,32 @@ public sealed class RemovalTests
         Assert.StartsWith("Most copies of channel orders are away or damaged", Assert.Single(Losses(cluster, 1).Warnings), StringComparison.Ordinal);
     }
 
+    /// <summary>Such a leader keeps its voters until they have left the cluster, so the removal must not wait for it.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void LostSiloBesideADamagedLeader_IsReleased_WithAWarningIfNoWholeCopyIsLeft(bool isOtherDamaged)
+    {
+        var cluster = new TestCluster(3).With("orders").Kill(1);
+        cluster.Leader("orders") = cluster.Leader("orders") with { IsDamaged = true };
+        cluster.Replica("orders", 3) = cluster.Replica("orders", 3) with { IsDamaged = isOtherDamaged };
+        Assert.Equal(["orders"], Losses(cluster, 1).Released);
+        Assert.Equal(isOtherDamaged, Losses(cluster, 1).Warnings.Count > 0);
+    }
+
+    /// <summary>Five of the six silos vote, and the sixth is down.</summary>
+    [Fact]
+    public void VoteThatGoesToASiloThatIsDown_HoldsUpARemovalBesideAnOlderRelease()
+    {
+        var cluster = new TestCluster(6).Kill(6);
+        var mixed = cluster.Known with { LevelOf = static silo => silo.Value == 3 ? 4 : 5 };
+        Assert.Contains("Start silo6, remove it first, or upgrade silo3", ObstacleIn(mixed, 2), StringComparison.Ordinal);
+        Assert.Null(ObstacleIn(mixed, 6));
+        Assert.Null(ObstacleIn(mixed with { LevelOf = static _ => 5 }, 2));
+
+        string? ObstacleIn(ClusterView known, ulong silo) => RemovalCheck.Obstacle(new SiloNumber(silo), After(cluster, silo), known);
+    }
+
     private static void Settle(TestCluster cluster, string channel)
     {
         var placement = cluster.Metadata.Channels[channel];

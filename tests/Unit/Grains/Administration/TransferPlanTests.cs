@@ -1,5 +1,6 @@
 using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Unit.Grains.Replicas;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Administration;
@@ -61,8 +62,27 @@ public sealed class TransferPlanTests
     }
 
     [Fact]
-    public void GroupWithoutLeader_CannotBeTransferred() =>
+    public void GroupWithoutLeaderAndMajority_CannotBeTransferred() =>
         Assert.Equal(AdminOutcome.Unavailable, TransferPlan.Of("7", "b", _cluster with { Groups = [_orders with { Leader = null }] }).Refusal!.Outcome);
+
+    [Theory]
+    [InlineData("s0")]
+    [InlineData("s2")]
+    public async Task IdleStreamWithoutLeader_GoesToTheNodeNamed(string to)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync("S");
+        var administration = cluster.AdministrationAt("s0");
+        AdminResult result = null!;
+        await MemoryCluster.InsistAsync(async () => (result = await administration.TransferAsync("*S", to, dryRun: true)).Outcome == AdminOutcome.Done
+            || (result.Message.Contains("Group 1", StringComparison.Ordinal) && cluster.Named("s0").Host.AbsentPeers.Count == 0));
+        Assert.True(result.Outcome == AdminOutcome.Done, result.Message);
+        Assert.DoesNotContain(cluster.Servers, static server => server["S"].IsLeading);
+
+        await MemoryCluster.InsistAsync(async () =>
+            (await administration.TransferAsync("*S", to, dryRun: false)).Outcome is AdminOutcome.Done or AdminOutcome.Unchanged);
+        await MemoryCluster.UntilAsync(() => cluster.Named(to)["S"].IsLeading);
+    }
 
     private static SiloSummary Silo(ulong number, string node, int leaders) =>
         new() { Number = number, NodeId = node, State = SiloState.Alive, Leaders = leaders };

@@ -1,7 +1,9 @@
+using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Replication.Peers;
 using Bayou.Unit.Grains.Replicas;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Administration;
@@ -23,6 +25,24 @@ public sealed class ZoneTagTests
 
         Volatile.Write(ref zone, "az:s2");
         Assert.Equal(3, (await cluster.PlaceAsync("S", replicas: 3)).Count);
+    }
+
+    [Fact]
+    public async Task ChannelThatAnOperatorCreates_PutsZonesIntoForce()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: static name => [$"az:{name}"], zoneTag: "az:");
+        var host = cluster.Named("s0").Host;
+        var channels = new ChannelAdministration(
+            host, null!, null!, new StreamingOptions(), TimeProvider.System, NullLogger<ChannelAdministration>.Instance, null!, null!);
+
+        // On a busy machine a server may be taken for away, and then the level stays.
+        for (var number = 0; number < 10 && host.Level < FormatLevels.Zones; number++)
+        {
+            await MemoryCluster.UntilAsync(() => host.AbsentPeers.Count == 0);
+            await channels.CreateAsync($"orders{number}", dryRun: false);
+        }
+
+        Assert.Equal(FormatLevels.Zones, host.Level);
     }
 
     [Fact]
