@@ -53,16 +53,19 @@ internal static class ServerProcess
         (reload, options) = (StoreChoice.KeepOnReload(reload, options, loaded.Options!), loaded.Options!);
         var source = new ConfigSource(options, files, reload);
         options = options with { Gateway = files.Apply(options.Gateway, out var tooFew) };
-        ISiloStore? store;
+        ISiloStore? store = null;
         using var place = options.Role == ServerRole.Gateway ? null : StoreLocation.Of(options, files, PostgresDriver.Instance, loaded.MayDeferStore);
         try
         {
-            if (place is null)
+            if (place is not null && await TakeoverPhase.RunAsync(options, loaded, files, place))
             {
-                store = null;
+                // A standby goes on with what it has reloaded, or users that were removed meanwhile would get in again.
+                (store, var current) = await OpenStoreAsync(place, options, loaded, source);
+                source = source with { Options = current };
+                options = current with { Gateway = files.Apply(current.Gateway, out tooFew) };
             }
-            else if (!await TakeoverPhase.RunAsync(options, loaded, files, place)
-                || (store = await OpenStoreAsync(place, options, loaded, source)) is null)
+
+            if (place is not null && store is null)
             {
                 return 0;
             }
@@ -151,11 +154,12 @@ internal static class ServerProcess
     /// <summary>
     /// Opens the store. A server of a fault tolerance group waits until the others release it; null if the process was told to stop meanwhile.
     /// </summary>
-    private static async Task<ISiloStore?> OpenStoreAsync(StoreLocation place, ServerOptions options, LoadResult loaded, ConfigSource source)
+    private static async Task<(ISiloStore? Store, ServerOptions Options)> OpenStoreAsync(
+        StoreLocation place, ServerOptions options, LoadResult loaded, ConfigSource source)
     {
         try
         {
-            return await place.OpenAsync(Stop);
+            return (await place.OpenAsync(Stop), source.Options);
         }
         catch (StoreInUseException) when (options.Streaming.FaultToleranceGroup.Length > 0)
         {

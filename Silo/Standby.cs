@@ -1,3 +1,4 @@
+using Bayou.Gateway;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Hosting;
@@ -25,21 +26,23 @@ internal static class Standby
     /// <summary>Pause before the next attempt if the store seemed free but could not be opened.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the store once this server has it; null if the process was told to stop.</summary>
-    public static async Task<ISiloStore?> WaitAsync(
+    /// <summary>Returns the store once this server has it, or null if the process was told to stop; and the options that reloads have left in force.</summary>
+    public static async Task<(ISiloStore? Store, ServerOptions Options)> WaitAsync(
         StoreLocation place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
         await using var server = Build(options, configuration, source);
         place.Notes.WriteTo(server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
         await server.StartAsync();
         var stopping = server.Lifetime.ApplicationStopping;
+        var lameDuck = server.Services.GetRequiredService<LameDuck>();
         ISiloStore? store = null;
         while (store is null && !stopping.IsCancellationRequested)
         {
-            store = await TryOpenAsync(place, fail, stopping);
+            // A standby that is leaving lets another one have the store.
+            store = await TryOpenAsync(place, fail, isWanted: !lameDuck.IsActive, stopping);
         }
 
-        if (stopping.IsCancellationRequested)
+        if (stopping.IsCancellationRequested || lameDuck.IsActive)
         {
             store?.Dispose();
             store = null;
@@ -48,16 +51,16 @@ internal static class Standby
         await server.StopAsync();
         place.Notes.Hold();
         server.Services.FlushLogs();
-        return store;
+        return (store, server.Services.GetRequiredService<ConfigReloader>().Options);
     }
 
     /// <summary>Opens the store if it is free. Clients are served meanwhile, and the process can be stopped.</summary>
-    private static async Task<ISiloStore?> TryOpenAsync(StoreLocation place, Action<Exception> fail, CancellationToken stopping)
+    private static async Task<ISiloStore?> TryOpenAsync(StoreLocation place, Action<Exception> fail, bool isWanted, CancellationToken stopping)
     {
         var pause = Interval;
         try
         {
-            if (await place.IsFreeAsync(stopping))
+            if (isWanted && await place.IsFreeAsync(stopping))
             {
                 return await Task.Run(() => place.OpenAsync(fail), stopping).WaitAsync(stopping);
             }

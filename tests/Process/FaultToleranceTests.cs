@@ -138,6 +138,51 @@ public sealed class FaultToleranceTests
         await Programs.RunAsync(["env", $"ACTIVE={active.ProcessId}", "node", $"{NodePackages.Folder}/JetStream/standby.mjs", "all", $"{standby.Port}"]);
     }
 
+    [Fact]
+    public async Task Standby_keeps_what_it_has_reloaded_when_it_takes_over()
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, data) = (directory.File("pair.conf"), directory.File("data"));
+        await using var active = await ServerProcess.StartAsync(new ServerLaunch { Directory = data, Flags = ["-ft_group", "pair"] });
+        await AllowAsync("ann");
+        await using var standby = ServerProcess.Begin(new ServerLaunch { Directory = data, Flags = ["-ft_group", "pair", "-c", file] });
+        await standby.WaitForLogAsync("Standby of group pair");
+        await AllowAsync("bob");
+        standby.Reload();
+        await standby.WaitForLogAsync("Reloaded server configuration");
+
+        // An edit without a reload stays without effect, and the next reload is compared with what is in force.
+        await AllowAsync("ann");
+        await active.KillAsync();
+        await standby.WaitForLogAsync(Ready);
+        await using var bob = await NatsConnection.ConnectAsync(standby.Port, user: "bob");
+        await Assert.ThrowsAnyAsync<IOException>(() => NatsConnection.ConnectAsync(standby.Port, user: "ann"));
+        standby.Reload();
+        await bob.Closed.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
+
+        Task AllowAsync(string user) =>
+            File.WriteAllTextAsync(file, $"authorization {{ users: [ {{ user: {user}, password: {user} }} ] }}", TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
+    public async Task Standby_in_lame_duck_mode_ends_instead_of_taking_over()
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, data) = (directory.File("pair.conf"), directory.File("data"));
+        await File.WriteAllTextAsync(file, "lame_duck_grace_period: \"3s\"", TestContext.Current.CancellationToken);
+        await using var active = await ServerProcess.StartAsync(new ServerLaunch { Directory = data, Flags = ["-ft_group", "pair"] });
+        await using var standby = ServerProcess.Begin(new ServerLaunch { Directory = data, Flags = ["-ft_group", "pair", "-c", file] });
+        await standby.WaitForLogAsync("Standby of group pair");
+        await using var connection = await NatsConnection.ConnectAsync(standby.Port);
+        Assert.True(standby.TrySend(ProcessSignal.LameDuck));
+        await standby.WaitForLogAsync("Entering lame duck mode");
+
+        await active.KillAsync();
+        await Eventually.HoldsAsync(() => Task.FromResult(!standby.IsRunning || standby.Log.Contains(Ready, StringComparison.Ordinal)));
+        Assert.DoesNotContain(Ready, standby.Log, StringComparison.Ordinal);
+        Assert.Equal(0, await standby.ExitAsync());
+    }
+
     /// <summary>As when a mount is lost. A standby that made the directory again would serve without the channels.</summary>
     [Fact]
     public async Task Standby_whose_directory_is_gone_says_so_and_takes_over_when_it_is_back()
