@@ -356,5 +356,14 @@ public sealed class StanGateway : ILocalGateway, IDisposable
                 subject => partition.PlaceOf(Encoding.UTF8.GetString(subject[prefixLength..])) == place,
                 router: router);
         }
+
+        // The subject of a delayed publish ends in its delay, and so may match no entry. Other servers are not told, or they would always have a responder.
+        _service.Offer(
+            _subjects.PublishPrefix + ".>",
+            publishes,
+            subject => subject.IndexOf((byte)'/') is var slash && slash > prefixLength && partition.Owns(subject[prefixLength..slash])
+                && !partition.Owns(subject[prefixLength..]),
+            InterestScope.Local,
+            router);
     }
 }

@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Google.Protobuf;
 
 namespace Bayou.Gateway.Stan.Partitioning;
@@ -26,49 +28,52 @@ public sealed class PartitionCheck : IInternalSubscriber
     private const int Questions = 4;
 
     private readonly Partition _partition;
+    private readonly SubjectRouter _router;
     private readonly InternalPublishers _replies;
     private readonly TimeProvider _time;
     private readonly string _serverId;
     private readonly byte[] _subject;
-    private readonly byte[] _inbox;
     private readonly List<byte[]> _questions;
-    private readonly Lock _gate = new();
-    private readonly HashSet<PartitionConflict> _conflicts = [];
     private volatile bool _isServing;
 
     public PartitionCheck(
         Partition partition, StreamingOptions options, GatewayOptions gateway, ServerIdentity identity, SubjectRouter router, TimeProvider time)
     {
         _partition = partition;
+        _router = router;
         _replies = new InternalPublishers(router);
         _time = time;
         _serverId = identity.Id;
         _subject = Encoding.UTF8.GetBytes($"_STAN.part.{options.ClusterId}");
-        _inbox = Encoding.UTF8.GetBytes($"_INBOX.bayoupart{identity.Id}");
         _questions = [.. ChannelList.Encode(partition.Channels, gateway.MaxPayloadBytes - HeaderBytes).Select(Message)];
         router.Subscribe(_subject, this, scope: InterestScope.Cluster);
-        router.Subscribe(_inbox, this, scope: InterestScope.Cluster);
     }
 
     /// <summary>Asks all servers for one second, and returns the conflicts that they report.</summary>
     public async Task<IReadOnlyList<PartitionConflict>> FindConflictsAsync(CancellationToken cancellation = default)
     {
-        for (var i = 0; i < Questions; i++)
+        // An answer can end this server, so it does not come under _INBOX, where every streaming client may publish, and counts for one check only.
+        byte[] inbox = [.. _subject, (byte)'.', .. Encoding.ASCII.GetBytes(Chance.SecretHex(32))];
+        var answers = new Answers(this);
+        var subscription = _router.Subscribe(inbox, answers, scope: InterestScope.Cluster);
+        try
         {
-            foreach (var question in _questions)
+            for (var i = 0; i < Questions; i++)
             {
-                _replies.Send(_subject, _inbox, question);
+                foreach (var question in _questions)
+                {
+                    _replies.Send(_subject, inbox, question);
+                }
+
+                await Task.Delay(Pause, _time, cancellation);
             }
-
-            await Task.Delay(Pause, _time, cancellation);
         }
-
-        lock (_gate)
+        finally
         {
-            IReadOnlyList<PartitionConflict> found = [.. _conflicts];
-            _conflicts.Clear();
-            return found;
+            _router.Unsubscribe(subscription);
         }
+
+        return [.. answers.Conflicts.Distinct()];
     }
 
     /// <summary>Whether this server must stop when it shares a channel with the given server. Both reach the same result, so the other goes on.</summary>
@@ -82,16 +87,7 @@ public sealed class PartitionCheck : IInternalSubscriber
 
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
     {
-        if (!TryParse(message.Payload, out var control) || control.MsgType != CtrlMsg.Types.Type.Partitioning || control.ServerID == _serverId)
-        {
-            return;
-        }
-
-        if (message.Subject.SequenceEqual(_inbox))
-        {
-            OnAnswer(control);
-        }
-        else if (_isServing && !message.ReplyTo.IsEmpty && ChannelList.TryDecode(control.Data.Span, out var others))
+        if (_isServing && !message.ReplyTo.IsEmpty && TryRead(message.Payload, out var control) && ChannelList.TryDecode(control.Data.Span, out var others))
         {
             _replies.Send(message.ReplyTo, replyTo: [], Message(Encoding.UTF8.GetBytes(_partition.FindConflict(others) ?? string.Empty)));
         }
@@ -102,17 +98,6 @@ public sealed class PartitionCheck : IInternalSubscriber
         // Nothing to flush: each message is handled on arrival.
     }
 
-    private void OnAnswer(CtrlMsg answer)
-    {
-        if (!answer.Data.IsEmpty)
-        {
-            lock (_gate)
-            {
-                _conflicts.Add(new PartitionConflict(answer.Data.ToStringUtf8(), answer.ServerID));
-            }
-        }
-    }
-
     private byte[] Message(byte[] data) => new CtrlMsg
     {
         MsgType = CtrlMsg.Types.Type.Partitioning,
@@ -120,17 +105,37 @@ public sealed class PartitionCheck : IInternalSubscriber
         Data = ByteString.CopyFrom(data),
     }.ToByteArray();
 
-    private static bool TryParse(ReadOnlySpan<byte> payload, out CtrlMsg control)
+    /// <summary>Reads a question or an answer of another server.</summary>
+    private bool TryRead(ReadOnlySpan<byte> payload, out CtrlMsg control)
     {
         try
         {
             control = CtrlMsg.Parser.ParseFrom(payload);
-            return true;
+            return control.MsgType == CtrlMsg.Types.Type.Partitioning && control.ServerID != _serverId;
         }
         catch (InvalidProtocolBufferException)
         {
             control = new CtrlMsg();
             return false;
+        }
+    }
+
+    /// <summary>Collects the answers to one check.</summary>
+    private sealed class Answers(PartitionCheck check) : IInternalSubscriber
+    {
+        public ConcurrentQueue<PartitionConflict> Conflicts { get; } = new();
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (check.TryRead(message.Payload, out var answer) && !answer.Data.IsEmpty)
+            {
+                Conflicts.Enqueue(new PartitionConflict(answer.Data.ToStringUtf8(), answer.ServerID));
+            }
+        }
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush: each answer is taken on arrival.
         }
     }
 }

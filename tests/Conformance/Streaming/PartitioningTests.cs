@@ -137,6 +137,53 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
             new CtrlMsg { MsgType = CtrlMsg.Types.Type.Partitioning, ServerID = server, Data = ByteString.CopyFrom(list) }.ToByteArray();
     }
 
+    [Fact]
+    public async Task C12_Client_with_the_usual_permissions_cannot_report_a_conflict()
+    {
+        using var directory = new TemporaryDirectory();
+        var url = $"nats://127.0.0.1:{FreePort.Find()}";
+        await using var first = await ServerProcess.StartAsync(Launch(directory, "red", "-cluster", url));
+        await using var eve = await NatsConnection.ConnectAsync(first.Port, user: "eve");
+        var conflict = new CtrlMsg { MsgType = CtrlMsg.Types.Type.Partitioning, ServerID = "0", Data = ByteString.CopyFromUtf8("red") }.ToByteArray();
+        eve.Subscribe("_STAN.part.test-cluster", question => eve.Publish(question.ReplyTo, conflict));
+        await eve.RoundTripAsync();
+
+        // Both servers ask when they meet, and the second is ready only after its check.
+        await using var second = ServerProcess.Begin(Launch(directory, "blue", "-cluster", $"nats://127.0.0.1:{FreePort.Find()}", "-routes", url));
+        await Eventually.HoldsAsync(() => Task.FromResult(!second.IsRunning || second.Log.Contains("Streaming Server is ready", StringComparison.Ordinal)));
+        Assert.DoesNotContain("causes conflict", first.Log + second.Log, StringComparison.Ordinal);
+        Assert.NotEmpty(eve.Errors);
+    }
+
+    [Fact]
+    public async Task C12_Delayed_publish_reaches_a_channel_that_is_listed_by_name()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, "later", "-js"));
+        await using var nats = await NatsConnection.ConnectAsync(server.Port, user: "ann");
+        await nats.AskJetStreamAsync(
+            "STREAM.CREATE.later", """{"name":"later","subjects":["later"],"allow_msg_schedules":true,"metadata":{"bayou.stan":"on"}}""");
+        var client = await StanClient.ConnectAsync(nats);
+        var subscription = await client.SubscribeAsync("later");
+
+        Assert.False((await PublishAsync("later/0.1s")).IsNoResponders);
+        Assert.Equal("x", (await subscription.NextAsync()).Data.ToStringUtf8());
+        Assert.True((await PublishAsync("green/0.1s")).IsNoResponders);
+
+        Task<NatsMessage> PublishAsync(string channel) =>
+            nats.RequestAsync("_STAN.pub.test-cluster." + channel, client.NewMessage(channel, "x"u8).ToByteArray());
+    }
+
+    private static ServerLaunch Launch(TemporaryDirectory directory, string channel, params string[] flags)
+    {
+        var file = directory.File(channel + ".conf");
+        File.WriteAllText(file, $$"""
+            authorization { users: [ { user: ann, password: ann }, { user: eve, password: eve, permissions { publish: "_INBOX.>" } } ] }
+            streaming { partitioning: true, store_limits { channels { {{channel}}: { } } } }
+            """);
+        return new ServerLaunch { Directory = directory.File(channel), Flags = ["-c", file, .. flags] };
+    }
+
     private static async Task<string[]> ChannelsOfAsync(ServerProcess server) =>
         (await StreamingPage.GetAsync(server, "channelsz")).TryGetProperty("names", out var names)
             ? [.. names.EnumerateArray().Select(static name => name.GetString()!)]
