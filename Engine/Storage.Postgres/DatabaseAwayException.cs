@@ -14,9 +14,11 @@ internal sealed class DatabaseAwayException(Exception? innerException)
     /// <summary>
     /// Whether a retry may help: the connection broke, or the database is stopping, starting, short of space or memory, or read-only for now. The same goes
     /// for errors while an administrator changes a password, a role's rights or a database's name in one place after the other. A pool in front of the
-    /// database reports with errors of the connection class that it cannot reach the database, or not in time.
+    /// database reports with errors of the connection class that it cannot reach the database, or not in time. And whatever made the database end a session,
+    /// such as a transaction that a stalled network has left idle, the next session may work.
     /// </summary>
     public static bool IsCauseOf(Exception exception) => exception is NpgsqlException { IsTransient: true } or SocketException or TimeoutException
+            or PostgresException { InvariantSeverity: "FATAL" or "PANIC" }
         || (exception is PostgresException { SqlState: var state }
             && (state[..2] is "08" or "28" or "3D" or "53" or "57" or "58"
                 || state is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.InsufficientPrivilege))

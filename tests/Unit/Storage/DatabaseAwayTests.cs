@@ -13,6 +13,8 @@ public sealed class DatabaseAwayTests
     [InlineData("08P01", "client_login_timeout (server down)")]
     [InlineData("08006", "server closed the connection")]
     [InlineData("25006", "cannot execute UPDATE in a read-only transaction")]
+    [InlineData("25P03", "terminating connection due to idle-in-transaction timeout")]
+    [InlineData("25P04", "terminating connection due to transaction timeout")]
     [InlineData("28000", "role \"bayou\" is not permitted to log in")]
     [InlineData("28P01", "password authentication failed")]
     [InlineData("3D000", "database \"bayou\" does not exist")]
@@ -21,8 +23,11 @@ public sealed class DatabaseAwayTests
     [InlineData("57P01", "terminating connection due to administrator command")]
     [InlineData("57P03", "the database system is starting up")]
     [InlineData("58000", "could not access the server configuration file")]
-    public void WhatPassesBy_MakesTheServerWait(string state, string message) =>
-        Assert.True(DatabaseAwayException.IsCauseOf(new PostgresException(message, "FATAL", "FATAL", state)));
+    public void WhatPassesBy_MakesTheServerWait(string state, string message)
+    {
+        var severity = state is "25P03" or "25P04" ? "FATAL" : "ERROR";
+        Assert.True(DatabaseAwayException.IsCauseOf(new PostgresException(message, severity, severity, state)));
+    }
 
     [Theory]
     [InlineData("23505", "duplicate key value violates unique constraint")]
