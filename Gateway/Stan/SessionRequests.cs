@@ -21,7 +21,7 @@ internal sealed class SessionRequests(
 
     public async Task ConnectAsync(StreamingRequest request)
     {
-        if (!TryParse(Wire.ConnectRequest.Parser, request.Payload, out var connect) || !StanNames.IsInbox(connect.HeartbeatInbox))
+        if (!TryParse(Wire.ConnectRequest.Parser, request.Payload, out var connect) || !request.MayNameInbox(connect.HeartbeatInbox))
         {
             request.Answer(new ConnectResponse { Error = StanErrors.InvalidConnect });
             return;

@@ -8,6 +8,9 @@ namespace Bayou.Gateway.Stan;
 /// <summary>Which names the STAN protocol accepts.</summary>
 public static class StanNames
 {
+    /// <summary>A NATS server closes the connection for a line of more than 4,096 bytes, and with <c>nats_server_url</c> all clients share that one.</summary>
+    private const int MaxInboxBytes = 4000;
+
     private static readonly SearchValues<char> ClientIdCharacters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-");
 
@@ -23,8 +26,12 @@ public static class StanNames
         && name.IndexOf(".."u8) < 0
         && !name.ContainsAny(ForbiddenInChannels);
 
-    /// <summary>Whether the server can publish to a subject. The check is strict because the subject is written into the protocol unescaped.</summary>
-    public static bool IsInbox(string subject) => SubjectRules.IsValidLiteral(Encoding.UTF8.GetBytes(subject));
+    /// <summary>
+    /// Whether the server can publish to a subject. The check is strict because the subject is written into the protocol unescaped. Subjects that begin with
+    /// <c>$</c> belong to servers, here or beyond a leaf, which would take a heartbeat for a request.
+    /// </summary>
+    public static bool IsInbox(string subject) =>
+        Encoding.UTF8.GetBytes(subject) is { Length: <= MaxInboxBytes } and not [(byte)'$', ..] and var bytes && SubjectRules.IsValidLiteral(bytes);
 
     /// <summary>Whether a name is a valid wildcard pattern for channels.</summary>
     public static bool IsWildcard(string name) =>

@@ -40,7 +40,7 @@ internal sealed class SubscriptionRequests(
             return;
         }
 
-        if (Validate(subscribe) is { } error)
+        if (Validate(request, subscribe) is { } error)
         {
             Refuse(request, error);
             return;
@@ -119,9 +119,9 @@ internal sealed class SubscriptionRequests(
     /// <summary>Ends a subscription and keeps a durable's position.</summary>
     public Task CloseAsync(StreamingRequest request) => EndAsync(request, remove: false);
 
-    private string? Validate(SubscriptionRequest subscribe) =>
+    private string? Validate(StreamingRequest request, SubscriptionRequest subscribe) =>
         subscribe.ClientID.Length == 0 ? StanErrors.MissingClient
-        : !StanNames.IsInbox(subscribe.Inbox) ? StanErrors.InvalidSubscribe
+        : !request.MayNameInbox(subscribe.Inbox) ? StanErrors.InvalidSubscribe
         : subscribe.AckWaitInSecs < 1 ? StanErrors.InvalidAckWait
         : subscribe.MaxInFlight < 1 ? StanErrors.InvalidMaxInFlight
         : subscribe.StartPosition is < (int)StartPosition.NewOnly or > (int)StartPosition.First ? StanErrors.InvalidStart

@@ -257,8 +257,7 @@ public sealed partial class ClientGrain
     private async Task LeaveChannelsAsync(WildcardSubscription wildcard, bool remove)
     {
         var request = new UnsubscribeRequest { Client = Id, Inbox = wildcard.AckInbox.ToString(), Remove = remove };
-        var matches = await channels.MatchAsync(wildcard.Pattern);
-        await Task.WhenAll(matches.Channels.Select(channel => channels.UnsubscribeAsync(channel.Value, request)));
+        await Task.WhenAll((await channels.ListJoinedAsync(wildcard.Pattern)).Select(channel => channels.UnsubscribeAsync(channel, request)));
     }
 
     /// <summary>Every channel on which the session may have subscriptions.</summary>
@@ -267,7 +266,7 @@ public sealed partial class ClientGrain
         var names = State.Channels.ToHashSet(StringComparer.Ordinal);
         foreach (var wildcard in State.Wildcards.Values.ToList())
         {
-            names.UnionWith((await channels.MatchAsync(wildcard.Pattern)).Channels.Select(static channel => channel.Value));
+            names.UnionWith(await channels.ListJoinedAsync(wildcard.Pattern));
         }
 
         return names;

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
@@ -26,16 +27,28 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
     /// <summary>Completed with the newest group once there is one that came after <paramref name="known"/>.</summary>
     internal Task<GroupId> WaitForNewAsync(GroupId known, CancellationToken cancellation) => host.Registry.Arrivals.WaitForAsync(known, cancellation);
 
-    /// <summary>The channels that currently match a pattern and whose groups came after <paramref name="known"/>.</summary>
+    /// <summary>
+    /// The channels that currently match a pattern and whose groups came after <paramref name="known"/>. Those of mere streams are left out, since NATS
+    /// Streaming has no right to them.
+    /// </summary>
     internal async Task<Matches> MatchAsync(string pattern, GroupId known = default)
     {
         await host.Metadata.PassBarrierAsync();
         return await host.Metadata.QueryAsync(machine =>
         {
-            var found = machine.Match(pattern, known).ToList();
-            var excess = found.Count == 0 ? 0 : machine.Match(pattern).Count() - MaxCount;
+            var found = machine.Match(pattern, known).Where(IsChannel).ToList();
+            var excess = found.Count == 0 ? 0 : machine.Match(pattern).Count(IsChannel) - MaxCount;
             return new Matches(machine.NewestGroup, found, Math.Clamp(excess, 0, found.Count));
         });
+
+        static bool IsChannel(KeyValuePair<GroupId, string> channel) => !StreamChannels.IsStream(channel.Value);
+    }
+
+    /// <summary>The channels on which a subscription to a pattern may have members. Earlier releases joined streams too.</summary>
+    internal async Task<List<string>> ListJoinedAsync(string pattern)
+    {
+        await host.Metadata.PassBarrierAsync();
+        return await host.Metadata.QueryAsync(machine => machine.Match(pattern).Select(static channel => channel.Value).ToList());
     }
 
     /// <summary>Returns the given channels that do not exist now.</summary>

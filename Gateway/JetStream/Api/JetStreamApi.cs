@@ -250,6 +250,13 @@ internal sealed partial class JetStreamApi
         && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)
             || ApiSubject.Parse(ApiSubject.Prefix + Encoding.UTF8.GetString(subject[prefix.Length..])) is not null);
 
+    /// <summary>
+    /// Whether a consumer has sent this: a stored message, a heartbeat or a question of flow control. Its client chose the subject, and no permission was
+    /// checked for that. So it is neither a request nor an ack.
+    /// </summary>
+    private static bool IsOfConsumer(in PublishedMessage message) =>
+        !message.StoredSubject.IsEmpty || message.ReplyTo.StartsWith("$JS.ACK."u8) || message.Headers.StartsWith("NATS/1.0 100"u8);
+
     private ApiCall CallOf(in PublishedMessage message, int prefixLength, int hops = 0)
     {
         var client = message.Publisher;
@@ -442,7 +449,7 @@ internal sealed partial class JetStreamApi
     {
         public void OnMessage(in PublishedMessage message)
         {
-            if (!message.ReplyTo.IsEmpty)
+            if (!message.ReplyTo.IsEmpty && !IsOfConsumer(message))
             {
                 var (call, replyTo) = (api.CallOf(message, prefixLength, hops), Encoding.UTF8.GetString(message.ReplyTo));
                 var (sender, isPull) = (api.ClientOf(message), call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal));
@@ -475,7 +482,13 @@ internal sealed partial class JetStreamApi
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
 
-        public void OnMessage(in PublishedMessage message) => Take(message, wasHeld: false);
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (!IsOfConsumer(message))
+            {
+                Take(message, wasHeld: false);
+            }
+        }
 
         public void OnReadCompleted(IPublisher publisher) => Flush();
 

@@ -87,6 +87,9 @@ public sealed class InternalPublisher
         return connection.Admits(message) ? _dispatcher.SendTo(connection, Measure(message, digits), group) : default;
     }
 
+    /// <summary>Whether a part of this server, such as a stream or an imported service, would get a message to this subject.</summary>
+    internal bool ReachesServer(ReadOnlySpan<byte> subject) => _dispatcher.Match(subject).Internals.Length > 0;
+
     /// <summary>Whether a message to this subject would go to another server.</summary>
     internal bool IsRelayed(ReadOnlySpan<byte> subject) => _dispatcher.Match(subject).IsRelayed;
 

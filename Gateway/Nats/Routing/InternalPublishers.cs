@@ -55,6 +55,15 @@ public sealed class InternalPublishers(SubjectRouter router)
         return reaches;
     }
 
+    /// <inheritdoc cref="InternalPublisher.ReachesServer"/>
+    public bool ReachesServer(string subject)
+    {
+        var publisher = Rent();
+        var reaches = publisher.ReachesServer(Encoding.UTF8.GetBytes(subject));
+        Return(publisher);
+        return reaches;
+    }
+
     /// <summary>Whether a request may be meant for the other end of a leaf connection, so that this server must not say that it has no responder.</summary>
     public bool MayBeForLeaf(in PublishedMessage request) => router.HasLeaves && (request.Publisher is LeafPeer || IsRelayed(request.Subject));
 
