@@ -151,6 +151,37 @@ public sealed class DenialTests(SharedServer server)
         }
     }
 
+    /// <summary>The filter takes two subjects of NATS, and the permission concerns only one of them.</summary>
+    [Theory, InlineData(0), InlineData(1), Trait("Stage", "extended")]
+    public async Task A_new_denial_of_the_level_above_a_filter_withholds_its_messages_until_it_ends(int qos)
+    {
+        await using var own = new MqttServer
+        {
+            More = "no_auth_user: device, authorization { users: [ { user: device, permissions { subscribe { deny: \"typo\" } } } ] }",
+        };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync("valve/#", qos);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("valve", "waiting");
+        await ReloadAsync(own, "typo", "valve");
+        using var second = await ConnectAsync(own.Port, hello);
+        await publisher.PublishAsync("valve", "meanwhile");
+        await publisher.PublishAsync("valve/state", "allowed");
+        Assert.Equal("allowed", await second.TakeAsync());
+        await second.PingAsync();
+
+        await ReloadAsync(own, "valve", "typo");
+        Assert.Equal(0x98, await second.ExpectEndAsync());
+        using var third = await ConnectAsync(own.Port, hello);
+        await publisher.PublishAsync("valve", "new");
+        foreach (var payload in qos == 0 ? ["new"] : (string[])["waiting", "meanwhile", "new"])
+        {
+            Assert.Equal(payload, await third.TakeAsync());
+        }
+    }
+
     [Fact, Trait("Stage", "extended")]
     public async Task A_will_is_dropped_if_its_user_has_lost_the_right_to_its_topic()
     {

@@ -76,6 +76,32 @@ public sealed class RetainedTests(SharedServer server)
         Assert.Equal("last", await third.TakeAsync());
     }
 
+    /// <summary>A successor of QoS 1 comes from the log, and must not come as a retained message too.</summary>
+    [Theory, InlineData(1, 0), InlineData(2, 0), InlineData(1, 1)]
+    public async Task An_open_delivery_of_a_value_that_is_replaced_brings_its_successor_once(int qos, int successorQos)
+    {
+        var hello = Hello.Lasting();
+        using var device = await ConnectAsync(await server.GetPortAsync());
+        await device.PublishAsync($"{_name}/valve", "old", qos, retain: true);
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.SubscribeAsync($"{_name}/+", qos);
+        var open = await first.ReceiveAsync();
+        await first.DisconnectAsync();
+        await device.PublishAsync($"{_name}/valve", "new", successorQos, retain: true);
+        await device.PublishAsync($"{_name}/other", "not missed", qos: 0, retain: true);
+        await device.PublishAsync($"{_name}/last", "last");
+
+        using var second = await ConnectAsync(server.Port, hello);
+        if (qos == 2)
+        {
+            await second.ExpectAckAsync(PubRel, open.Id);
+        }
+
+        var successor = await second.ReceiveAsync();
+        Assert.Equal(("new", successorQos), (successor.Payload, successor.Qos));
+        Assert.Equal("last", await second.TakeAsync());
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task A_later_value_that_max_waiting_has_dropped_comes_as_a_retained_message()
     {

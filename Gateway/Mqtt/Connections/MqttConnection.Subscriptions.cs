@@ -70,7 +70,7 @@ internal sealed partial class MqttConnection
     /// <summary>Builds the id of a core subscription. A space is a safe separator, since only the filter can contain one.</summary>
     private static byte[] SidOf(string pattern, string filter) => Encoding.UTF8.GetBytes($"{pattern} {filter}");
 
-    /// <summary>Ends the connection if its user may now have a hidden subscription, or withheld messages. The next connection sends what has waited.</summary>
+    /// <summary>Ends the connection if its user may now have more of a subscription, or withheld messages. The next connection sends what has waited.</summary>
     public void TakeRights()
     {
         if (_session is not { } session)
@@ -79,7 +79,7 @@ internal sealed partial class MqttConnection
         }
 
         CheckWill(session);
-        if (session.TakeRights() || Array.Exists(session.Subscriptions, one => one.Refusal == ReasonCode.NotAuthorized && IsPermitted(one.Filter)))
+        if (session.TakeRights() || Array.Exists(session.Subscriptions, HasGainedRight))
         {
             Close(ReasonCode.AdministrativeAction);
         }
@@ -117,8 +117,10 @@ internal sealed partial class MqttConnection
         return false;
     }
 
-    private bool IsPermitted(TopicFilter filter) =>
-        Connection.Permissions?.AllowSubscribe(Encoding.UTF8.GetBytes(filter.Patterns[0]), Encoding.UTF8.GetBytes(filter.Group ?? "")) != false;
+    private bool HasGainedRight(SessionSubscription subscription) =>
+        (subscription is { Refusal: ReasonCode.NotAuthorized } or { IsParentDenied: true }) && subscription.Filter is var (patterns, group)
+        && Connection.Permissions?.AllowSubscribe(
+            Encoding.UTF8.GetBytes(patterns[subscription.IsParentDenied ? 1 : 0]), Encoding.UTF8.GetBytes(group ?? "")) != false;
 
     /// <summary>Restores the subscriptions of an earlier connection. Those that this one may not have are hidden.</summary>
     private void Resubscribe(SessionRecord stored, ulong end)
@@ -340,6 +342,7 @@ internal sealed partial class MqttConnection
         }
 
         var (group, granted) = (filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group), new List<string>());
+        var isParentDenied = false;
         lock (client.RightsGate)
         {
             foreach (var pattern in filter.Patterns)
@@ -363,11 +366,15 @@ internal sealed partial class MqttConnection
                         _ => Refuse(record, ReasonCode.TopicFilterInvalid, "it has too many levels"),
                     };
                 }
+                else
+                {
+                    // The permission for "a.>" does not include "a".
+                    isParentDenied = error == ProtocolError.SubscriptionViolation;
+                }
             }
         }
 
-        // The permission for "a.>" does not include "a", which "a/#" then does not match.
-        subscription = new SessionSubscription(record, filter with { Patterns = [.. granted] });
+        subscription = new SessionSubscription(record, isParentDenied ? filter : filter with { Patterns = [.. granted] }) { IsParentDenied = isParentDenied };
         return ReasonCode.Success;
     }
 

@@ -309,6 +309,7 @@ internal sealed partial class Session : ILogReader
         {
             Identifier = waiting.Identifiers is [var first, ..] ? first : 0,
             ShowsRetain = waiting is { ShowsRetain: true, IsRetained: false },
+            Topic = waiting.IsRetained ? Checksum.Crc32C(waiting.Subject) : 0,
         };
         return _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount, Member = waiting.Member };
     }
@@ -322,8 +323,9 @@ internal sealed partial class Session : ILogReader
             return _output.Append(new AckPacket(PacketKind.PubRel, record.Id));
         }
 
-        var published = new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers, Payload = message.Payload };
         var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
+        var headers = life is null ? message.Headers : MessageLog.WithoutTtl(message.Headers);
+        var published = new PublishedMessage { Subject = waiting.Subject, Headers = headers, Payload = message.Payload };
         var age = life is null ? 0 : AgeOf(message);
         var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: !waiting.IsFirst);
         if (waiting is { Again: null, IsRetained: false, IsCopy: false })
@@ -416,30 +418,41 @@ internal sealed partial class Session : ILogReader
         var message = record.IsReleased ? null
             : record.IsRetained ? await _stores.Retained.ReadAsync(record.Sequence)
             : await _stores.Log.Stream.ReadAsync(new MessageQuery(record.Sequence));
+        var successor = message is null && record is { IsReleased: false, Topic: not 0 } ? await ReadSuccessorAsync(record) : null;
         lock (_gate)
         {
-            if (message is null && record.Qos == 1)
+            QueueAgain(delivery, record, message);
+            if (successor is not null)
             {
-                Complete(delivery);
-                return true;
+                Enqueue(successor);
             }
-
-            // The client may still hold the packet id of a message that is gone, and would mistake the next message with that id for a duplicate.
-            delivery.Record = message is null ? record with { IsReleased = true } : delivery.Record;
-            message ??= StoredMessage.None;
-            if (!delivery.Record.IsReleased && IsOnlyForHidden(message.EncodeSubject()))
-            {
-                delivery.IsHidden = true;
-                return true;
-            }
-
-            var waiting = (record.IsRetained ? null : Match(_index, Key, message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
-            waiting.ShowsRetain |= record.IsRetained || record.ShowsRetain;
-            waiting.Identifiers = IdentifiersAgain(record, waiting);
-            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, IsUnsent = record.IsUnsent, Copies = [] });
         }
 
         return true;
+    }
+
+    /// <summary>Under the lock: repeats a delivery, or ends it if its message is gone.</summary>
+    private void QueueAgain(Delivery delivery, DeliveryRecord record, StoredMessage? message)
+    {
+        if (message is null && record.Qos == 1)
+        {
+            Complete(delivery);
+            return;
+        }
+
+        // The client may still hold the packet id of a message that is gone, and would mistake the next message with that id for a duplicate.
+        delivery.Record = message is null ? record with { IsReleased = true } : delivery.Record;
+        message ??= StoredMessage.None;
+        if (!delivery.Record.IsReleased && IsOnlyForHidden(message.EncodeSubject()))
+        {
+            delivery.IsHidden = true;
+            return;
+        }
+
+        var waiting = (record.IsRetained ? null : Match(_index, Key, message, isAgain: true)) ?? new Waiting(message, message.EncodeSubject());
+        waiting.ShowsRetain |= record.IsRetained || record.ShowsRetain;
+        waiting.Identifiers = IdentifiersAgain(record, waiting);
+        Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery, IsUnsent = record.IsUnsent, Copies = [] });
     }
 
     /// <summary>The identifiers of a repeated copy. Its record has only the first, so the last of all copies gets the others from a new match.</summary>
@@ -599,7 +612,7 @@ internal sealed partial class Session : ILogReader
         foreach (var subscription in subscriptions.FindCandidates(subject))
         {
             var record = subscription.Record;
-            if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Matches(subject)
+            if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Covers(subject)
                 || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), key)))
             {
                 continue;

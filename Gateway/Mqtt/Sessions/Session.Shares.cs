@@ -181,7 +181,8 @@ internal sealed partial class Session
     private async Task<Waiting?> MoveToInboxAsync(Waiting waiting, InboxRecord inbox)
     {
         var (member, message) = (waiting.Member!, waiting.Message);
-        var headers = AccountStores.InboxHeaders(new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers }, inbox.Subscription);
+        var published = new PublishedMessage { Subject = waiting.Subject, Headers = MessageLog.WithoutTtl(message.Headers) };
+        var headers = AccountStores.InboxHeaders(published, inbox.Subscription);
         if (MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is { } life && AgeOf(message) is > 0 and var age)
         {
             if (age >= life)

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>A subscription of a connected session.</summary>
 /// <param name="record">Its stored form.</param>
-/// <param name="filter">Its filter, with those patterns that the client's user may subscribe to.</param>
+/// <param name="filter">Its filter.</param>
 internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter filter)
 {
     private const string InboxFilter = "$MQTT/to/";
@@ -38,6 +38,12 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>Whether it delivers nothing on this connection. It stays in the session, and so do the messages that wait for it.</summary>
     public bool IsHidden => Refusal != ReasonCode.Success;
 
+    /// <summary>
+    /// Whether the user may have a filter that ends with <c>#</c>, but not the level above. The log still has those messages for the session, which treats
+    /// each as it does any denied one.
+    /// </summary>
+    public bool IsParentDenied { get; init; }
+
     public static bool IsInboxFilter(string filter) => filter.StartsWith(InboxFilter, StringComparison.Ordinal);
 
     public static SubscriptionRecord InboxOf(string key, ulong since) => new() { Filter = InboxFilter + key, Qos = 2, Since = since };
@@ -59,9 +65,9 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
             Math.Max(session.Position, reading.Min(static one => (ulong?)one.Since) ?? 0));
     }
 
-    public bool Matches(ReadOnlySpan<byte> subject) => !IsHidden && Covers(subject);
+    public bool Matches(ReadOnlySpan<byte> subject) => !IsHidden && (IsParentDenied ? TopicFilter.Matches(_patterns[0], subject) : Covers(subject));
 
-    /// <summary>Whether its filter matches a subject, even if it is hidden.</summary>
+    /// <summary>Whether its filter matches a subject, even if it is hidden or the level is denied.</summary>
     public bool Covers(ReadOnlySpan<byte> subject)
     {
         foreach (var pattern in _patterns)

@@ -150,6 +150,15 @@ internal sealed class ShareDraft
         }
     }
 
+    /// <summary>Gives up the messages up to a sequence that have not been dealt.</summary>
+    public void DropWaiting(ulong last)
+    {
+        if (last > Position && _members.Count > 0)
+        {
+            (Position, MustBeStored) = (last, true);
+        }
+    }
+
     /// <summary>Takes a member's messages back. If it stays, messages wait for it while it is away.</summary>
     public void Dismiss(long id, bool stays)
     {

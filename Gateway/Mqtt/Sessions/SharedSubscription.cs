@@ -293,6 +293,7 @@ internal sealed partial class SharedSubscription : ILogReader
         foreach (var dismissal in dismissals)
         {
             draft.Drop(dismissal.Id, dismissal.Dropped);
+            draft.DropWaiting(dismissal.DroppedUpTo);
             if (!dismissal.KeepsConnection)
             {
                 draft.Dismiss(dismissal.Id, dismissal.Stays);

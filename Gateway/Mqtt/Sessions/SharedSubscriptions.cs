@@ -174,7 +174,7 @@ internal sealed class SharedSubscriptions(AccountStores stores, SessionOwners ow
 }
 
 /// <summary>A member whose connection or session the sweeper has found ended, or ends.</summary>
-/// <param name="Id">The member.</param>
+/// <param name="Id">The member; 0 if only waiting messages are dropped.</param>
 /// <param name="Stays">Whether messages wait for it while it is away.</param>
 internal readonly record struct Dismissal(long Id, bool Stays)
 {
@@ -183,4 +183,7 @@ internal readonly record struct Dismissal(long Id, bool Stays)
 
     /// <summary>Whether the member loses only these messages.</summary>
     public bool KeepsConnection { get; init; }
+
+    /// <summary>The sequence up to which messages that wait to be dealt are dropped; 0 for none.</summary>
+    public ulong DroppedUpTo { get; init; }
 }

@@ -36,8 +36,8 @@ internal sealed partial class Sweeper
         var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
         var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
         var passed = openCount == 0 ? [] : await CountPassedAsync(entry, record);
-        var passedExcess = passed.Sum(static one => one.Count) - openCount - max;
-        if (waiting.Sum(static one => one.Count) <= max && passedExcess <= 0)
+        var (waitingCount, passedExcess) = (waiting.Sum(static one => one.Count), passed.Sum(static one => one.Count) - openCount - max);
+        if (waitingCount <= max && passedExcess <= 0)
         {
             // The time of a client goes on with its next connection, or one that often reconnects would never be late.
             if (isConnected || record.Share is not null)
@@ -48,8 +48,10 @@ internal sealed partial class Sweeper
             return true;
         }
 
+        var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
         if (isConnected && !(entry.Stall ??= new()).Count(holder))
         {
+            await (isTooSlow ? DropOldestAsync(entry, record, waiting, isBusy: true) : Task.CompletedTask);
             return false;
         }
 
@@ -78,7 +80,11 @@ internal sealed partial class Sweeper
     }
 
     /// <summary>Brings the number of waiting messages below the limit, unless it is within that or the session has changed.</summary>
-    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
+    /// <param name="entry">The session.</param>
+    /// <param name="record">Its record.</param>
+    /// <param name="waiting">Its waiting messages.</param>
+    /// <param name="isBusy">Whether it gets on. The members of a shared subscription then change its record too often for a write from outside.</param>
+    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting, bool isBusy = false)
     {
         var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
         if (count <= max)
@@ -89,6 +95,13 @@ internal sealed partial class Sweeper
         // A tenth more, so that a session that stays away is not written at every sweep.
         var dropped = count - max + (max / 10);
         var position = await SkipAsync(waiting, dropped);
+        if (isBusy && record.Share is not null)
+        {
+            shares.Dismiss(record.ClientId, new Dismissal(Id: 0, Stays: true) { KeepsConnection = true, DroppedUpTo = position });
+            CountDrop(record, dropped);
+            return;
+        }
+
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
 
         // The log keeps all that is behind a message which a member has given back.
@@ -96,8 +109,7 @@ internal sealed partial class Sweeper
         dropped += record.Share?.Returned.Length ?? 0;
         if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
         {
-            stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
-            LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
+            CountDrop(record, dropped);
         }
     }
 
@@ -111,6 +123,12 @@ internal sealed partial class Sweeper
         }
 
         bool IsDropped(DeliveryRecord delivery) => !delivery.IsRetained && delivery.Sequence <= last;
+    }
+
+    private void CountDrop(SessionRecord record, long count)
+    {
+        stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+        LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, count);
     }
 
     private void CountDisconnect(SessionRecord record, int droppedCount)
@@ -176,6 +194,26 @@ internal sealed partial class Sweeper
 
     /// <summary>A part of the log that begins after a sequence, with the number of its messages that match some patterns.</summary>
     private sealed record Stretch(string[] Patterns, ulong After, long Count);
+
+    /// <summary>Tells a client that gets on but falls further behind from one that catches up. One that does not get on has a <see cref="Stall"/>.</summary>
+    private sealed class Backlog
+    {
+        private (int Sweep, ulong Floor, long Count) _start;
+        private int? _lastSweep;
+
+        /// <summary>Takes a sweep that finds too many messages; true if they have become more in the time that a client has for one.</summary>
+        public bool Grows(int sweep, ulong floor, long count)
+        {
+            var isOver = sweep - _start.Sweep >= StuckSweeps;
+            if (_lastSweep != sweep - 1 || (isOver && count <= _start.Count))
+            {
+                (_start, isOver) = ((sweep, floor, count), false);
+            }
+
+            _lastSweep = sweep;
+            return isOver && floor != _start.Floor;
+        }
+    }
 
     /// <summary>The time for which one message has stayed the oldest of a session with too many. Each member that gets it has the full time.</summary>
     private sealed class Stall

@@ -97,6 +97,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 (entry.Stall, entry.NewestSince) = former?.Floor == entry.Floor ? (former.Stall, former.NewestSince) : default;
+                entry.Backlog = former?.Backlog;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -391,6 +392,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <summary>Null until a sweep has found too many messages behind this <see cref="Floor"/>.</summary>
         public Stall? Stall { get; set; }
+
+        /// <summary>Null until a sweep has found too many messages waiting for a connected client.</summary>
+        public Backlog? Backlog { get; set; }
 
         /// <summary>How far the session had come when a sweep first counted the messages that have passed this <see cref="Floor"/>; null until then.</summary>
         public ulong? NewestSince { get; set; }

@@ -38,8 +38,8 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     private static readonly string[] HubHeaders =
         ["Nats-Msg-Id:", "Nats-Stream:", "Nats-Subject:", "Nats-Sequence:", "Nats-Time-Stamp:", "Nats-Num-Pending:", "Nats-Last-Sequence:"];
 
-    /// <summary>The headers that guard a message against a repetition, a replaced connection and later messages.</summary>
-    private static readonly string[] Safeguards = ["Nats-Msg-Id:", "Nmqtt-Nats-Msg-Id:", "Nats-Expected-", MqttRunHeader.Start];
+    /// <summary>The headers that guard a message against a repetition, a replaced connection and later messages, or remove it in time.</summary>
+    private static readonly string[] Safeguards = ["Nats-Msg-Id:", "Nmqtt-Nats-Msg-Id:", "Nats-Expected-", "Nats-TTL:", MqttRunHeader.Start];
 
     private readonly string _prefix = settings.Subjects[0][..^1];
     private readonly byte[] _anySubject = Encoding.UTF8.GetBytes(settings.Subjects[0][..^1] + "any");

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Grains.Interfaces.Streams;
@@ -23,6 +24,9 @@ internal interface ILogReader
 /// </summary>
 internal sealed class MessageLog
 {
+    /// <summary>Seconds for which a message stays after its expiry, so that a delivery that has begun is repeated to a client that is back soon.</summary>
+    private const long ExpiredSeconds = 60;
+
     private readonly Lock _gate = new();
     private readonly PatternTree<ILogReader> _index = new();
     private readonly Dictionary<ILogReader, HashSet<string>> _readers = [];
@@ -45,20 +49,24 @@ internal sealed class MessageLog
     /// <summary>Every message up to this sequence has been offered to the readers that were there.</summary>
     public ulong Position => Volatile.Read(ref _position);
 
+    /// <summary>The headers of a message of the log that expires, without the one that is meant for the stream.</summary>
+    public static byte[] WithoutTtl(ReadOnlySpan<byte> headers) => HeaderBlock.Rewrite(headers, "", "Nats-TTL:");
+
     /// <summary>The last sequence, which includes all that was acknowledged before the call.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
 
     /// <summary>As <see cref="MqttStream.Add"/>. A message that would wait for room gets the <see cref="MqttRunHeader"/> of its sender.</summary>
     public void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
     {
+        var headers = WithTtl(message.Headers);
         if (sender.Refusals is not { Ticket: not RefusalNotes.NoTicket } notes)
         {
-            Stream.Add(sender, message, leavesSoon);
+            Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
             return;
         }
 
-        var buffer = ArrayPool<byte>.Shared.Rent(message.Headers.Length + MqttRunHeader.Bytes);
-        var headers = MqttRunHeader.Add(message.Headers, notes.Run, buffer);
+        var buffer = ArrayPool<byte>.Shared.Rent(headers.Length + MqttRunHeader.Bytes);
+        headers = MqttRunHeader.Add(headers, notes.Run, buffer);
         Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
         ArrayPool<byte>.Shared.Return(buffer);
     }
@@ -119,6 +127,12 @@ internal sealed class MessageLog
             }
         }
     }
+
+    /// <summary>Lets the stream remove a message that expires, which would otherwise take room until its sessions are back.</summary>
+    private ReadOnlySpan<byte> WithTtl(ReadOnlySpan<byte> headers) =>
+        MqttHeaders.IsPlain(headers) || !Stream.Settings.AllowsTtl || MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is not { } life
+            ? headers
+            : HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {life + ExpiredSeconds}\r\n"));
 
     private async Task FollowAsync()
     {

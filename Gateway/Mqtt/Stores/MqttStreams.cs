@@ -16,7 +16,7 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
     /// <summary>The settings with which they are created, here or at a hub, besides name, subject and replicas.</summary>
     public static (JsonObject Sessions, JsonObject Log, JsonObject Retained) NewConfigs(TimeSpan window) => (
         new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true },
-        new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick },
+        new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick, ["allow_msg_ttl"] = true },
         new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true });
 
     /// <summary>The streams, if this server knows them all and none is still being restored.</summary>

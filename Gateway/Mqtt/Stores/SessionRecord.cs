@@ -142,6 +142,9 @@ internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Q
     /// <summary>Whether a message of the log was sent with the retain flag. The subscription that asked for this may have ended before a repetition.</summary>
     public bool ShowsRetain { get; init; }
 
+    /// <summary>For a retained message the checksum of its subject, by which its successor is found; otherwise 0. The subject itself may be long.</summary>
+    public uint Topic { get; init; }
+
     /// <summary>Whether a denial has withheld it before it was ever sent.</summary>
     public bool IsUnsent { get; init; }
 }

@@ -33,8 +33,15 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         await Task.WhenAll(
             TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
             HelpLateAsync("first"), HelpLateAsync("second"), HangInTurnAsync(), FallBehindTwiceAsync(), JoinFullAsync(),
-            AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync(), SubscribeAgainAsync(), ComeAndGoAsync());
+            AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync(), SubscribeAgainAsync(), ComeAndGoAsync(),
+            FallBehindSteadilyAsync("slow", "slow"), FallBehindSteadilyAsync("slower", "$share/workers/slower"), CatchUpAsync(), LetExpireAsync());
         Ledger.Count("mqtt: long jobs beyond max_waiting");
+    }
+
+    private static void FinishJob(Worker worker)
+    {
+        worker.Client.HoldAcks(false);
+        worker.Client.HoldAcks(true);
     }
 
     /// <summary>The job of a member that hangs has to wait until the other has finished its own.</summary>
@@ -45,8 +52,7 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         for (var jobs = 0; jobs < 4; jobs++)
         {
             await World.WaitAsync(seconds);
-            healthy.Client.HoldAcks(false);
-            healthy.Client.HoldAcks(true);
+            FinishJob(healthy);
         }
 
         Check(!hung.IsConnected, "mqtt member that hangs: stays connected");
@@ -208,6 +214,55 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         Check(await CountInLogAsync("sleepy.open") == 0, "mqtt device that comes and goes with an open message: holds the log");
     }
 
+    /// <summary>Each message is acknowledged in time, and four times as many arrive.</summary>
+    private async Task FallBehindSteadilyAsync(string topic, string filter)
+    {
+        var worker = await ConnectAsync();
+        worker.Client.HoldAcks(true);
+        await SubscribeAsync(worker, filter);
+        for (var count = 0; count < 30; count++)
+        {
+            await PublishAsync(topic, 4);
+            await World.WaitAsync(4);
+            FinishJob(worker);
+        }
+
+        Check(await CountInLogAsync(topic) <= 3 * MaxWaiting, $"mqtt subscriber to {filter} that is always too slow: holds the log");
+        Check(worker.IsConnected || filter == topic, "mqtt member that is always too slow: is disconnected");
+    }
+
+    private async Task CatchUpAsync()
+    {
+        var device = await ConnectAsync();
+        device.Client.HoldAcks(true);
+        await SubscribeAsync(device, "burst");
+        await PublishAsync("burst", 3 * MaxWaiting);
+        for (var count = 0; count < 20; count++)
+        {
+            await World.WaitAsync(5);
+            FinishJob(device);
+        }
+
+        await FinishAsync(device, 3 * MaxWaiting, "mqtt device that slowly catches up");
+    }
+
+    /// <summary>Messages that have expired take no room from the one that has not.</summary>
+    private async Task LetExpireAsync()
+    {
+        var device = await ConnectAsync(window: 10, expiry: 600);
+        await SubscribeAsync(device, "brief");
+        device.Leave();
+        await World.WaitAsync(1);
+        await PublishAsync("brief", 1);
+        await PublishAsync("brief", MaxWaiting - 5, new MqttProperty(PropertyKind.MessageExpiry, 1));
+        await World.WaitAsync(70);
+        Check(await CountInLogAsync("brief") == 1, "mqtt messages that have expired: stay in the log");
+        await PublishAsync("brief", MaxWaiting / 2);
+        await World.WaitAsync(10);
+        await DialAsync(device);
+        await FinishAsync(device, 1 + (MaxWaiting / 2), "mqtt device for which messages have expired");
+    }
+
     /// <summary>The log has the earlier messages of a new filter for other sessions.</summary>
     private async Task SubscribeToOldAsync()
     {
@@ -261,12 +316,12 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
     private async Task<int> CountInLogAsync(string subject) =>
         (int?)(await _operator.RequireAsync("STREAM.INFO.$MQTT_log", new JsonObject { ["subjects_filter"] = subject }))["state"]!["subjects"]?[subject] ?? 0;
 
-    private async Task PublishAsync(string topic, int count)
+    private async Task PublishAsync(string topic, int count, params MqttProperty[] properties)
     {
         var answered = 0;
         for (var number = 0; number < count; number++)
         {
-            _publisher.Publish(new(new MqttMessage(topic, [], Qos: 1)) { Answered = _ => answered++ });
+            _publisher.Publish(new(new MqttMessage(topic, [], Qos: 1) { Properties = properties }) { Answered = _ => answered++ });
         }
 
         await World.EventuallyAsync(() => Task.FromResult(answered == count));
