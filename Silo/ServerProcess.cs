@@ -93,13 +93,14 @@ internal static class ServerProcess
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // Only the log is opened here, so the failure is about the log.
+            // Only the log and the server's own assemblies are opened here.
             await RemoveNewStoreAsync(place, mayBeKnown: false, () =>
             {
                 store!.Dispose();
                 return Task.CompletedTask;
             });
-            return Fail($"Cannot open the log: {exception.Message}");
+            var failure = exception is FileLoadException or FileNotFoundException ? "STREAM: Failed to start" : "Cannot open the log";
+            return Fail($"{failure}: {exception.Message}");
         }
 
         await using var server = built;

@@ -234,16 +234,20 @@ public sealed class StreamingConnection : IOpenRequests
         var isWaiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var silence = time.CreateTimer(_ => OnSilence(), state: null, Silence, Timeout.InfiniteTimeSpan);
         await using var end = time.CreateTimer(_ => isWaiting.TrySetResult(), state: null, timeout, Timeout.InfiniteTimeSpan);
-        var before = Interlocked.Read(ref _issued);
+        var (before, issuedCount) = (Interlocked.Read(ref _issued), 0L);
         await using var pace = time.CreateTimer(_ => JudgePace(), state: null, timeout / 5, Timeout.InfiniteTimeSpan);
-        Volatile.Write(ref _issuing, () => silence.Change(Silence, Timeout.InfiniteTimeSpan));
+        Volatile.Write(ref _issuing, () =>
+        {
+            Interlocked.Increment(ref issuedCount);
+            silence.Change(Silence, Timeout.InfiniteTimeSpan);
+        });
         await isWaiting.Task;
         Volatile.Write(ref _issuing, null);
 
         // A client that sends at a steady rate never waits, and would only stand still for the rest of the time.
         void JudgePace()
         {
-            if (Interlocked.Read(ref _issued) - before is > 1 and < FastClientPublishes)
+            if (Interlocked.Read(ref _issued) - before is > 1 and < FastClientPublishes || Interlocked.Read(ref issuedCount) is > 1 and < FastClientPublishes)
             {
                 isWaiting.TrySetResult();
             }

@@ -116,6 +116,25 @@ public sealed class LifecycleTests
         Assert.Matches(@"^\[\d+\] \[FTL\] Cannot open the log: [^\n]+\n?$", server.Log);
     }
 
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Assembly_that_is_missing_is_not_blamed_on_the_log()
+    {
+        const string Missing = "Bayou.Gateway.Stan.dll";
+        var installed = Path.GetDirectoryName(ServerProgram.Path)!;
+        Assert.SkipUnless(File.Exists(Path.Combine(installed, Missing)), "The server is a single file.");
+        using TemporaryDirectory copy = new(), directory = new();
+        foreach (var file in new DirectoryInfo(installed).EnumerateFiles().Where(static file => file.Name != Missing))
+        {
+            file.CopyTo(copy.File(file.Name));
+        }
+
+        var program = copy.File(Path.GetFileName(ServerProgram.Path));
+        await using var server = ServerProcess.Begin(new ServerLaunch { Directory = directory.Path, Program = program });
+        Assert.Equal(1, await server.ExitAsync());
+        Assert.Matches(@"\[FTL\] STREAM: Failed to start: [^\n]+Bayou\.Gateway\.Stan", server.Log);
+    }
+
     /// <summary>Shells make a program that a script starts with <c>&amp;</c> ignore the first two signals, and nohup the third.</summary>
     [Fact]
     [Trait("Stage", "extended")]

@@ -21,22 +21,44 @@ public sealed class DepartureTests
     [InlineData(1, int.MaxValue, 10)]
     public void Client_IsKeptUntilItWaits_UnlessItSendsTooSlowlyToFillAWindow(int perStep, int window, int steps)
     {
-        var (time, connection, sent, taken) = (new FakeTimeProvider(), new StreamingConnection(), 0, 0);
+        var sent = 0;
+        var taken = CountSteps(connection =>
+        {
+            for (var end = Math.Min(sent + perStep, window); sent < end; sent++)
+            {
+                connection.OnPublishIssued(cost: 1);
+            }
+        });
+
+        Assert.Equal(steps, taken);
+    }
+
+    [Theory]
+    [InlineData(1, 10)]
+    [InlineData(1000, 50)]
+    public void ClientThatOnlyAsks_IsJudgedByItsRequests(int perStep, int steps) => Assert.Equal(steps, CountSteps(connection =>
+    {
+        for (var count = 0; count < perStep; count++)
+        {
+            connection.OnRequestIssued();
+        }
+    }));
+
+    /// <summary>The steps after which a client is sent away.</summary>
+    private static int CountSteps(Action<StreamingConnection> step)
+    {
+        var (time, connection, taken) = (new FakeTimeProvider(), new StreamingConnection(), 0);
         var usual = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(new AtOnce());
         var waiting = connection.WhenWaitingAsync(Step * 50, time);
         SynchronizationContext.SetSynchronizationContext(usual);
         for (; !waiting.IsCompleted; taken++)
         {
-            for (var end = Math.Min(sent + perStep, window); sent < end; sent++)
-            {
-                connection.OnPublishIssued(cost: 1);
-            }
-
+            step(connection);
             time.Advance(Step);
         }
 
-        Assert.Equal(steps, taken);
+        return taken;
     }
 
     /// <summary>Lets the wait end within the step that ends it, and not on another thread.</summary>
