@@ -5,7 +5,7 @@
 #
 # Results differ from one start of the servers to the next, so each of the PAIRS (7) has fresh ones, which take short turns.
 # A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls, and the regular
-# expression in ONLY picks scenarios.
+# expression in ONLY picks scenarios. With WARM=1 the servers first run those once without being counted.
 set -euo pipefail
 NEW=$(realpath "$1") OLD=$(realpath "$2") LOAD=$(realpath "$3") WORK=$(mktemp -d)
 readonly NEW OLD LOAD WORK RATIOS=${RATIOS:-$WORK/ratios}
@@ -47,18 +47,22 @@ compare() {
   "$LOAD" compare --quiet --repeat "$turns" -a "${urls//@/nats://127.0.0.1:251}" -b "${urls//@/nats://127.0.0.1:252}" "${picked[@]}" |
     awk -v name="$name" -v pair="$$.$pair" -v turns="$turns" -v sign="$sign" '
       /^A: / { scenario = $0; sub(/^[^(]*\(/, "", scenario); sub(/ @.*/, "", scenario) }
-      scenario && /(msg|req)\/s$/ { for (i = NF - turns; i < NF; i++) print name ": " scenario "\t" pair "\t" sign * log($i); scenario = "" }' >>"$RATIOS"
+      scenario && /(msg|req)\/s$/ { for (i = NF - turns; i < NF; i++) print name ": " scenario "\t" pair "\t" sign * log($i); scenario = "" }' >>"$record"
 }
 
 # The verb has no comparison of its own, and prints the rate of the ordered consumer.
 order() { "$LOAD" order --server "nats://127.0.0.1:25${1}11" -n 50000 --rounds 1 --ordered-only --hold 0 | sed -n 's/^ordered//p' | tr -dc 0-9; }
 
 one() {
-  local side turn rates=()
+  local side
   for side in 1 2; do
     start $side 1 'jetstream { store_dir: data }, mqtt { listen: @41 }, streaming { store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0 } }'
   done
   await
+}
+
+load_one() {
+  local turn rates=()
   compare one 6 @11 'pub -n 1500000' 'pubsub -n 1000000' 'fanout -n 200000' 'request -n 3000' \
     stan-{pub,consume,group,replay}' -n 80000' js-pub js-consume 'js-consume --pull' js-replay kv-put \
     'js-pub --sync -p 10 -n 4000' 'kv-get -n 4000' 'kv-watch -n 800'
@@ -66,11 +70,10 @@ one() {
   is_picked 'one: order' || return 0
   for turn in 1 2 1 2; do
     rates[turn]=$(order $turn) rates[3 - turn]=$(order $((3 - turn)))
-    awk -v pair="$$.$pair" -v sign="$sign" -v a="${rates[1]}" -v b="${rates[2]}" 'BEGIN { print "one: order\t" pair "\t" sign * log(a / b) }' >>"$RATIOS"
+    awk -v pair="$$.$pair" -v sign="$sign" -v a="${rates[1]}" -v b="${rates[2]}" 'BEGIN { print "one: order\t" pair "\t" sign * log(a / b) }' >>"$record"
   done
 }
 
-# The client is at each server in turn, since it matters much whether that one leads the stream.
 three() {
   local side number
   for side in 1 2; do
@@ -79,6 +82,11 @@ three() {
     done
   done
   await
+}
+
+# The client is at each server in turn, since it matters much whether that one leads the stream.
+load_three() {
+  local number
   for number in 1 2 3; do compare three 2 @1$number 'js-pub --replicas 3 -n 60000' 'js-pub --replicas 3 --sync -p 10 -n 1500'; done
   compare three 6 @11,@12 'pubsub -n 500000' 'request -n 1200'
 }
@@ -89,8 +97,9 @@ leaf() {
   await
   for side in 1 2; do start $side 2 'streaming { cluster_id: leaf }, leafnodes { remotes: [{ url: "nats-leaf://@51" }] }'; done
   await
-  compare leaf 6 @12,@11 'pubsub -n 400000' 'request -n 1200'
 }
+
+load_leaf() { compare leaf 6 @12,@11 'pubsub -n 400000' 'request -n 1200'; }
 
 regions() {
   local side number
@@ -103,14 +112,17 @@ regions() {
   for number in "${monitors[@]}"; do
     for _ in {1..300}; do [[ $(curl -fs "http://127.0.0.1:$number/gatewayz") == *'"cid"'* ]] && break || sleep 0.1; done
   done
-  compare regions 6 @11,@12 'pubsub -n 400000' 'request -n 1200'
 }
+
+load_regions() { compare regions 6 @11,@12 'pubsub -n 400000' 'request -n 1200'; }
 
 # The builds change sides, so that neither always starts or runs first.
 for ((pair = 1; pair <= ${PAIRS:-7}; pair++)); do
   if ((pair % 2)); then programs=('' "$NEW" "$OLD") sign=1; else programs=('' "$OLD" "$NEW") sign=-1; fi
   for setup; do
     "$setup"
+    [[ -z ${WARM:-} ]] || record=/dev/null "load_$setup"
+    record=$RATIOS "load_$setup"
     stop
   done
 done

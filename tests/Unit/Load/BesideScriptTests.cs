@@ -1,0 +1,40 @@
+using Bayou.TestKit;
+using Xunit;
+
+namespace Bayou.Unit.Load;
+
+/// <summary>The script that holds two builds against each other, with stand-ins for the servers, for curl and for the load tool.</summary>
+[Trait("Kind", "Process")]
+[Trait("Stage", "extended")]
+public sealed class BesideScriptTests
+{
+    /// <summary>The new build is twice as fast in the first run of the load tool, and level in the later ones.</summary>
+    private const string LoadTool = """
+        [ -e "$0.ran" ] && ratio=1 || ratio=2
+        touch "$0.ran"
+        echo "A: request (request -n 1200 @ server)"
+        echo "requests $ratio $ratio $ratio $ratio $ratio $ratio req/s"
+        """;
+
+    [Theory]
+    [InlineData("", "2.00")]
+    [InlineData("1", "1.00")]
+    public async Task FirstRun_CountsOnlyOnServersThatNeedNotBeWarm(string warm, string ratio)
+    {
+        using var folder = new TemporaryDirectory();
+        foreach (var (name, text) in new[] { ("curl", "true"), ("bayou", "true"), ("load", LoadTool) })
+        {
+            await File.WriteAllTextAsync(folder.File(name), $"#!/bin/sh\n{text}\n");
+            await Programs.RunAsync(["chmod", "+x", folder.File(name)]);
+        }
+
+        var output = await Programs.RunAsync(
+            [
+                "env", $"PATH={folder.Path}:{Environment.GetEnvironmentVariable("PATH")}", $"WARM={warm}", "PAIRS=1",
+                Path.Combine(RepositoryRoot.Path, "bench", "beside.sh"), "bayou", "bayou", "load", "leaf",
+            ],
+            folder.Path);
+
+        Assert.Matches($"leaf: request -n 1200 +1 +{ratio}", output);
+    }
+}
