@@ -116,13 +116,26 @@ internal sealed class Scrubber(
         }
 
         var footer = new byte[Math.Clamp(_file.Length - _segment.Length, 0, int.MaxValue / 2)];
-        return _file.Read(footer, _segment.Length) == footer.Length && SegmentFooter.TryRead(footer, key, _segment.Length) is not null;
+        return ReadOpenFile(footer, _segment.Length) == footer.Length && SegmentFooter.TryRead(footer, key, _segment.Length) is not null;
     }
 
     private int Read(SegmentKey key, Span<byte> buffer, long offset)
     {
         _file ??= services.Disk.OpenUncached(key.Path);
-        return _file.Read(buffer, offset);
+        return ReadOpenFile(buffer, offset) ?? throw new StorageCorruptException(key.Path, offset, "the disk cannot read the file");
+    }
+
+    /// <summary>Null for a bad sector. That is damage like any other, which another replica can mend.</summary>
+    private int? ReadOpenFile(Span<byte> buffer, long offset)
+    {
+        try
+        {
+            return _file!.Read(buffer, offset);
+        }
+        catch (DiskFailureException)
+        {
+            return null;
+        }
     }
 
     private void Close()

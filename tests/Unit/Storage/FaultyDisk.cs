@@ -2,12 +2,15 @@ using Bayou.Storage;
 
 namespace Bayou.Unit.Storage;
 
-/// <summary>A disk whose writes or syncs can be made to fail.</summary>
+/// <summary>A disk whose writes, syncs or reads can be made to fail.</summary>
 internal sealed class FaultyDisk(IDisk disk) : IDisk
 {
     public bool FailsWrites { get; set; }
 
     public bool FailsSyncs { get; set; }
+
+    /// <summary>The file that cannot be read past the cache, as one with a bad sector; null for none.</summary>
+    public string? Unreadable { get; set; }
 
     /// <summary>Whether writes are dropped, so that a test can measure the cost of the store itself.</summary>
     public bool IsSilent { get; set; }
@@ -21,7 +24,7 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
 
     public IDiskFile Open(string path, bool create = false) => new FaultyFile(disk.Open(path, create), this);
 
-    public IDiskFile OpenUncached(string path) => disk.OpenUncached(path);
+    public IDiskFile OpenUncached(string path) => new FaultyFile(disk.OpenUncached(path), this, failsReads: path == Unreadable);
 
     public bool Exists(string path) => disk.Exists(path);
 
@@ -51,11 +54,15 @@ internal sealed class FaultyDisk(IDisk disk) : IDisk
         }
     }
 
-    private sealed class FaultyFile(IDiskFile file, FaultyDisk disk) : IDiskFile
+    private sealed class FaultyFile(IDiskFile file, FaultyDisk disk, bool failsReads = false) : IDiskFile
     {
         public long Length => file.Length;
 
-        public int Read(Span<byte> buffer, long offset) => file.Read(buffer, offset);
+        public int Read(Span<byte> buffer, long offset)
+        {
+            Check(failsReads);
+            return file.Read(buffer, offset);
+        }
 
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {

@@ -33,6 +33,25 @@ public sealed class ScrubTests : IDisposable
     }
 
     [Fact]
+    public void SegmentThatTheDiskCannotRead_IsDamaged_AndThePassGoesOn()
+    {
+        using var memory = new MemoryDisk();
+        var disk = new FaultyDisk(memory);
+        using var store = OpenDamaged(disk);
+        store.Commit(Write(Orders, Entry(1)));
+        for (var i = 1UL; i <= 50; i++)
+        {
+            store.OpenLog(Orders).Append(Batch(i, payloadBytes: 1000), i);
+        }
+
+        CheckIn(store, applied: 50);
+        disk.Unreadable = Segments(memory)[0];
+
+        Assert.Equal(new ScrubStep(0, 1, true), store.Verify(Orders) with { Bytes = 0 });
+        Assert.Single(store.OpenLog(Orders).Faults);
+    }
+
+    [Fact]
     public void Pass_ReadsEverythingOnceInPiecesOfAboutTheBudget()
     {
         var all = Segments(_disk).Sum(path => _disk.LengthOf(path)) + (2 * _disk.LengthOf("CHECKPOINT.a"));
