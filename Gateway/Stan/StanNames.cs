@@ -11,6 +11,8 @@ public static class StanNames
     /// <summary>A NATS server closes the connection for a line of more than 4,096 bytes, and with <c>nats_server_url</c> all clients share that one.</summary>
     private const int MaxInboxBytes = 4000;
 
+    private static readonly string[] ServerPrefixes = ["$JS.", "$JSC.", "$SYS.", "$KV.", "$O.", "$OBJ.", "$MQTT.", "$NRG.", "$GR.", "$LDS.", "$BAYOU."];
+
     private static readonly SearchValues<char> ClientIdCharacters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-");
 
@@ -27,11 +29,11 @@ public static class StanNames
         && !name.ContainsAny(ForbiddenInChannels);
 
     /// <summary>
-    /// Whether the server can publish to a subject. The check is strict because the subject is written into the protocol unescaped. Subjects that begin with
-    /// <c>$</c> belong to servers, here or beyond a leaf, which would take a heartbeat for a request.
+    /// Whether the server can publish to a subject. The check is strict because the subject is written into the protocol unescaped. Some subjects belong to
+    /// servers, here or beyond a leaf, which would take a heartbeat for a request.
     /// </summary>
-    public static bool IsInbox(string subject) =>
-        Encoding.UTF8.GetBytes(subject) is { Length: <= MaxInboxBytes } and not [(byte)'$', ..] and var bytes && SubjectRules.IsValidLiteral(bytes);
+    public static bool IsInbox(string subject) => !Array.Exists(ServerPrefixes, prefix => subject.StartsWith(prefix, StringComparison.Ordinal))
+        && Encoding.UTF8.GetBytes(subject) is { Length: <= MaxInboxBytes } bytes && SubjectRules.IsValidLiteral(bytes);
 
     /// <summary>Whether a name is a valid wildcard pattern for channels.</summary>
     public static bool IsWildcard(string name) =>

@@ -37,10 +37,11 @@ internal sealed class StreamingRequest(
 
     /// <summary>
     /// Whether the sender may have the server publish to a subject. The server has all rights, so a restricted user must not aim it at a stream or an imported
-    /// service. The usual inboxes pass even if a stream captures them.
+    /// service to which it may not publish itself. The usual inboxes pass even if a stream captures them.
     /// </summary>
-    public bool MayNameInbox(string subject) =>
-        StanNames.IsInbox(subject) && (!Sender.IsRestricted || subject.StartsWith("_INBOX", StringComparison.Ordinal) || !replies.ReachesServer(subject));
+    public bool MayNameInbox(string subject) => StanNames.IsInbox(subject)
+        && (!Sender.IsRestricted || subject.StartsWith("_INBOX", StringComparison.Ordinal) || !replies.ReachesServer(subject)
+            || Sender.Permissions?.Grants(Encoding.UTF8.GetBytes(subject)) == true);
 
     /// <summary>Sends the answer, unless the request is already answered.</summary>
     public void Answer(IMessage answer)

@@ -38,6 +38,9 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <summary>As <see cref="AllowPublish"/>, but does not use up the right to answer a request.</summary>
     public bool WouldAllowPublish(ReadOnlySpan<byte> subject) => _publish is null || _publish.Allow(subject) || _replies?.Has(subject) == true;
 
+    /// <inheritdoc/>
+    public bool Grants(ReadOnlySpan<byte> subject) => _rules.Publish.Allow(subject);
+
     /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
 

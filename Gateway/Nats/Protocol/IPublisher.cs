@@ -51,6 +51,9 @@ public interface IPublishRights
     /// <summary>Whether the client may publish to a subject. Called only by the client's read loop.</summary>
     bool AllowPublish(ReadOnlySpan<byte> subject);
 
+    /// <summary>Whether the client's rules allow a subject, and not only for one answer. Any thread.</summary>
+    bool Grants(ReadOnlySpan<byte> subject) => false;
+
     /// <summary>Whether the client's message to a subject may name the longer subject <paramref name="below"/> in its payload. Any thread.</summary>
     bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below);
 }

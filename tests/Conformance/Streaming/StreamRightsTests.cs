@@ -16,6 +16,8 @@ public sealed class StreamRightsTests(StreamRightsTests.Server server) : IClassF
     [InlineData("ann", "captured.inbox", true)]
     [InlineData("eve", "_INBOX.captured", true)]
     [InlineData("eve", "own.inbox", true)]
+    [InlineData("eve", "captured.eve.inbox", true)]
+    [InlineData("ann", "$APP.inbox", true)]
     public async Task Inbox_is_refused_if_the_server_would_act_on_what_it_sends_there(string user, string inbox, bool isTaken)
     {
         await using var ann = await ConnectAsync("ann");
@@ -108,7 +110,7 @@ public sealed class StreamRightsTests(StreamRightsTests.Server server) : IClassF
                 imports: [ { service: { account: OTHER, subject: "$JS.API.>" }, to: "other.API.>" } ]
                 users: [
                   { user: ann, password: ann }
-                  { user: eve, password: eve, permissions { publish: [ "_STAN.>", "_INBOX.>", "$JS.API.CONSUMER.CREATE.*" ] } }
+                  { user: eve, password: eve, permissions { publish: [ "_STAN.>", "_INBOX.>", "captured.eve.>", "$JS.API.CONSUMER.CREATE.*" ] } }
                 ]
               }
             }
