@@ -44,21 +44,23 @@ public sealed class SingleFileTests
     public async Task OtherCountsOrNone_CompileTheProgramAgain()
     {
         using var folder = new TemporaryDirectory();
-        await File.WriteAllTextAsync(folder.File("Counts.mibc"), "");
-        await File.WriteAllTextAsync(folder.File("Program.proj"), $"""
+        var cancellation = TestContext.Current.CancellationToken;
+        await File.WriteAllTextAsync(folder.File("Counts.mibc"), "", cancellation);
+        var project = $"""
             <Project>
               <Import Project="{Recipe}" />
               <Target Name="_CreateR2RImages" Inputs="$(MSBuildAllProjects);@(PublishReadyToRunPgoFiles)" Outputs="program">
                 <WriteLinesToFile File="program" Lines="with [$(CountsProfile)]" />
               </Target>
             </Project>
-            """);
+            """;
+        await File.WriteAllTextAsync(folder.File("Program.proj"), project, cancellation);
 
         foreach (var counts in (string[])["", "Counts.mibc", "Counts.mibc", ""])
         {
             await Programs.RunAsync(["dotnet", "msbuild", "Program.proj", "-t:_CreateR2RImages", $"-p:CountsProfile={counts}"], folder.Path);
         }
 
-        Assert.Equal(["with []", "with [Counts.mibc]", "with []"], await File.ReadAllLinesAsync(folder.File("program")));
+        Assert.Equal(["with []", "with [Counts.mibc]", "with []"], await File.ReadAllLinesAsync(folder.File("program"), cancellation));
     }
 }

@@ -24,7 +24,7 @@ public sealed class BesideScriptTests
         using var folder = new TemporaryDirectory();
         foreach (var (name, text) in new[] { ("curl", "true"), ("bayou", "true"), ("load", LoadTool) })
         {
-            await File.WriteAllTextAsync(folder.File(name), $"#!/bin/sh\n{text}\n");
+            await File.WriteAllTextAsync(folder.File(name), $"#!/bin/sh\n{text}\n", TestContext.Current.CancellationToken);
             await Programs.RunAsync(["chmod", "+x", folder.File(name)]);
         }
 

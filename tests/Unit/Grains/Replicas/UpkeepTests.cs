@@ -21,7 +21,7 @@ public sealed class UpkeepTests
         await cluster.PublishAsync("S");
         inPool.Clear();
 
-        await Task.Run(cluster.Servers.Single().Host.CheckpointAsync);
+        await Task.Run(cluster.Servers.Single().Host.CheckpointAsync, TestContext.Current.CancellationToken);
 
         Assert.Equal([false], inPool.Distinct());
     }
@@ -35,7 +35,7 @@ public sealed class UpkeepTests
 
         run.Want();
 
-        Assert.False(await ((CompactedStore)store).InPool.Task.WaitAsync(Timeouts.Long));
+        Assert.False(await ((CompactedStore)store).InPool.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken));
         await run.StopAsync();
     }
 
