@@ -183,6 +183,29 @@ public sealed class DenialTests(SharedServer server)
     }
 
     [Fact, Trait("Stage", "extended")]
+    public async Task The_level_above_a_filter_that_was_never_allowed_keeps_nothing()
+    {
+        await using var own = new MqttServer
+        {
+            More = "no_auth_user: device, authorization { users: [ { user: device, permissions { subscribe: \"valve.>\" } } ] }",
+        };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync("valve/#", 1);
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("valve", "denied");
+        await publisher.PublishAsync("valve/state", "allowed");
+        Assert.Equal("allowed", await first.TakeAsync());
+        await first.PingAsync();
+
+        await ReloadAsync(own, "valve.>", ">");
+        Assert.Equal(0x98, await first.ExpectEndAsync());
+        using var second = await ConnectAsync(own.Port, hello);
+        await publisher.PublishAsync("valve", "new");
+        Assert.Equal("new", await second.TakeAsync());
+    }
+
+    [Fact, Trait("Stage", "extended")]
     public async Task A_will_is_dropped_if_its_user_has_lost_the_right_to_its_topic()
     {
         await using var own = new MqttServer

@@ -12,6 +12,20 @@ public sealed class HubStoreTests
     private readonly int _leafPort = FreePort.Find();
 
     [Fact]
+    public async Task A_log_that_allows_no_ttl_takes_messages_that_expire()
+    {
+        await using var hub = new Hub(_leafPort);
+        await using var nats = PatientNats.Open((await hub.GetAsync()).Port);
+        await nats.CreateJetStreamContext().CreateStreamAsync(new("$MQTT_log_shop", ["$MQTT.at.shop.log.>"]) { AllowDirect = true });
+        await using var edge = new Edge(_leafPort) { Name = "shop" };
+        using var device = await edge.ConnectAsync(new Hello(5));
+        await device.SubscribeAsync("valve", 1);
+        using var publisher = await edge.ConnectAsync(new Hello(5));
+        Assert.Equal(0, await publisher.PublishAsync("valve", "open", properties: [0x02, .. Four(3600)]));
+        Assert.Equal("open", await device.TakeAsync());
+    }
+
+    [Fact]
     public async Task A_new_leaf_with_the_same_name_has_the_sessions_shares_retained_messages_and_wills()
     {
         await using var hub = new Hub(_leafPort);

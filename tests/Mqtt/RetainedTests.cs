@@ -102,6 +102,26 @@ public sealed class RetainedTests(SharedServer server)
         Assert.Equal("last", await second.TakeAsync());
     }
 
+    [Fact]
+    public async Task A_successor_comes_once_to_a_session_that_left_during_its_retained_messages()
+    {
+        var hello = Hello.Lasting(5) with { Properties = [0x11, .. Four(3600), 0x21, .. Two(1)] };
+        using var device = await ConnectAsync(await server.GetPortAsync());
+        await device.PublishAsync($"{_name}/sent", "old", retain: true);
+        await device.PublishAsync($"{_name}/unsent", "unsent", retain: true);
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.SubscribeAsync($"{_name}/+", 1);
+        Assert.Equal("old", (await first.ReceiveAsync()).Payload);
+        await first.DisconnectAsync();
+        await device.PublishAsync($"{_name}/sent", "new", qos: 0, retain: true);
+        await device.PublishAsync(_name, "waits for the value before it");
+
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal(("unsent", "new"), (await second.TakeAsync(), await second.TakeAsync()));
+        await device.PublishAsync($"{_name}/last", "last");
+        Assert.Equal("last", await second.TakeAsync());
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task A_later_value_that_max_waiting_has_dropped_comes_as_a_retained_message()
     {

@@ -184,6 +184,7 @@ internal sealed partial class MqttConnection
                 NoLocal = requested.NoLocal || (_isBridge && !TopicFilter.IsShared(requested.Filter)),
                 RetainAsPublished = requested.RetainAsPublished || _isBridge,
                 Identifier = packet.Identifier,
+                HasHadParent = reading?.HasHadParent == true,
                 Since = reading?.Since ?? end,
             };
             if (former is null && _subscriptions.Count >= Options.Mqtt.MaxSubscriptions)
@@ -374,6 +375,7 @@ internal sealed partial class MqttConnection
             }
         }
 
+        record = granted.Count > 1 && record.ReadsLog && group is null ? record with { HasHadParent = true } : record;
         subscription = new SessionSubscription(record, isParentDenied ? filter : filter with { Patterns = [.. granted] }) { IsParentDenied = isParentDenied };
         return ReasonCode.Success;
     }

@@ -612,7 +612,7 @@ internal sealed partial class Session : ILogReader
         foreach (var subscription in subscriptions.FindCandidates(subject))
         {
             var record = subscription.Record;
-            if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Covers(subject)
+            if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Claims(subject)
                 || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), key)))
             {
                 continue;

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -16,12 +17,12 @@ internal sealed partial class Session
     /// <summary>The sequence after which the log has the messages that follow the open retained ones.</summary>
     private ulong _followingAfter;
 
-    /// <summary>Null if the topic has no value, or if the log brings the client a later message on it.</summary>
+    /// <summary>Null if the topic has no value, or if the log or an unfinished read of retained messages brings the client a later one.</summary>
     private async Task<Waiting?> ReadSuccessorAsync(DeliveryRecord replaced)
     {
         _successors ??= await FindSuccessorsAsync();
         if (!_successors.TryGetValue(replaced.Topic, out var sequence) || await _stores.Retained.ReadAsync(sequence) is not { Payload.Length: > 0 } value
-            || (await _stores.Log.Stream.ReadNextAsync([value.Subject], _followingAfter, count: 1)).Messages is not [])
+            || IsStillToBeRead(value) || (await _stores.Log.Stream.ReadNextAsync([value.Subject], _followingAfter, count: 1)).Messages is not [])
         {
             return null;
         }
@@ -33,6 +34,16 @@ internal sealed partial class Session
             ShowsRetain = true,
             Identifiers = replaced.Identifier == 0 ? [] : [replaced.Identifier],
         };
+    }
+
+    private bool IsStillToBeRead(StoredMessage value)
+    {
+        var subject = value.EncodeSubject();
+        lock (_gate)
+        {
+            return Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Matches(subject)
+                && _retainedReads.GetValueOrDefault(one.Record.Filter) is { } read && value.Sequence > read.After && read.Wants(value));
+        }
     }
 
     /// <summary>Reads once for all open deliveries, since they may be thousands.</summary>

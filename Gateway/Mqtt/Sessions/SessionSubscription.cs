@@ -38,10 +38,7 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>Whether it delivers nothing on this connection. It stays in the session, and so do the messages that wait for it.</summary>
     public bool IsHidden => Refusal != ReasonCode.Success;
 
-    /// <summary>
-    /// Whether the user may have a filter that ends with <c>#</c>, but not the level above. The log still has those messages for the session, which treats
-    /// each as it does any denied one.
-    /// </summary>
+    /// <summary>Whether the user may have a filter that ends with <c>#</c>, but not the level above.</summary>
     public bool IsParentDenied { get; init; }
 
     public static bool IsInboxFilter(string filter) => filter.StartsWith(InboxFilter, StringComparison.Ordinal);
@@ -66,6 +63,9 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     }
 
     public bool Matches(ReadOnlySpan<byte> subject) => !IsHidden && (IsParentDenied ? TopicFilter.Matches(_patterns[0], subject) : Covers(subject));
+
+    /// <summary>Whether a message of the log is its own. That includes a level that it has had and is denied now, whose messages are withheld.</summary>
+    public bool Claims(ReadOnlySpan<byte> subject) => record.HasHadParent ? Covers(subject) : Matches(subject);
 
     /// <summary>Whether its filter matches a subject, even if it is hidden or the level is denied.</summary>
     public bool Covers(ReadOnlySpan<byte> subject)

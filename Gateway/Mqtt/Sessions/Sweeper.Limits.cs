@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Protocol;
 using Microsoft.Extensions.Logging;
@@ -13,6 +14,9 @@ internal sealed partial class Sweeper
 
     /// <summary>Most stretches in which the messages of a session are counted, since each takes two requests.</summary>
     private const int MaxStretches = 8;
+
+    /// <summary>Writes that one sweep may lose to those of a client that reconnects.</summary>
+    private const int MaxDropTries = 4;
 
     /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
     private async Task<bool> LimitAsync(Entry entry)
@@ -51,7 +55,7 @@ internal sealed partial class Sweeper
         var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
         if (isConnected && !(entry.Stall ??= new()).Count(holder))
         {
-            await (isTooSlow ? DropOldestAsync(entry, record, waiting, isBusy: true) : Task.CompletedTask);
+            await (isTooSlow ? DropBacklogAsync(entry, record, waiting) : Task.CompletedTask);
             return false;
         }
 
@@ -80,37 +84,61 @@ internal sealed partial class Sweeper
     }
 
     /// <summary>Brings the number of waiting messages below the limit, unless it is within that or the session has changed.</summary>
-    /// <param name="entry">The session.</param>
-    /// <param name="record">Its record.</param>
-    /// <param name="waiting">Its waiting messages.</param>
-    /// <param name="isBusy">Whether it gets on. The members of a shared subscription then change its record too often for a write from outside.</param>
-    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting, bool isBusy = false)
+    private async Task DropOldestAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
     {
-        var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
-        if (count <= max)
+        if (CountExcess(waiting) is > 0 and var excess)
         {
-            return;
+            await TryDropAsync(entry.Session with { Record = record }, await SkipAsync(waiting, excess), excess);
         }
+    }
 
-        // A tenth more, so that a session that stays away is not written at every sweep.
-        var dropped = count - max + (max / 10);
-        var position = await SkipAsync(waiting, dropped);
-        if (isBusy && record.Share is not null)
+    /// <summary>The same for a client that gets on. It changes its record too often for a write that names the version from before the count.</summary>
+    private async Task DropBacklogAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
+    {
+        var excess = CountExcess(waiting);
+        var position = await SkipAsync(waiting, excess);
+        if (record.Share is not null)
         {
             shares.Dismiss(record.ClientId, new Dismissal(Id: 0, Stays: true) { KeepsConnection = true, DroppedUpTo = position });
-            CountDrop(record, dropped);
+            CountDrop(record, excess);
             return;
         }
 
+        // The connection would end with the drop anyway. Only its own server can end it first.
+        await (owners.Find(entry.Session.Key)?.EndAsync(ReasonCode.QuotaExceeded) ?? Task.CompletedTask);
+        for (var tries = 0; tries < MaxDropTries; tries++)
+        {
+            var stored = await stores.Sessions.ReadAsync(entry.Session.Key);
+            if (stored.Record?.In(stores.Log.Id) is not { } current || SessionSubscription.ReadingOf(current).Position >= position
+                || await TryDropAsync(stored with { Record = current }, position, excess))
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>The messages to drop: a tenth more than are too many, so that a session that stays away is not written at every sweep.</summary>
+    private long CountExcess(List<Stretch> waiting)
+    {
+        var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
+        return count <= max ? 0 : count - max + (max / 10);
+    }
+
+    /// <summary>Moves a session past some of its waiting messages; false if it has changed.</summary>
+    private async Task<bool> TryDropAsync(StoredSession session, ulong position, long count)
+    {
+        var record = session.Record!;
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
 
         // The log keeps all that is behind a message which a member has given back.
         var share = record.Share is null ? null : record.Share with { Returned = [] };
-        dropped += record.Share?.Returned.Length ?? 0;
-        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
+        if (!await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
         {
-            CountDrop(record, dropped);
+            return false;
         }
+
+        CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
+        return true;
     }
 
     /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>
@@ -198,20 +226,22 @@ internal sealed partial class Sweeper
     /// <summary>Tells a client that gets on but falls further behind from one that catches up. One that does not get on has a <see cref="Stall"/>.</summary>
     private sealed class Backlog
     {
-        private (int Sweep, ulong Floor, long Count) _start;
+        private (int Sweep, ulong Floor) _start;
         private int? _lastSweep;
 
-        /// <summary>Takes a sweep that finds too many messages; true if they have become more in the time that a client has for one.</summary>
+        /// <summary>The most messages in the first half minute, which so may be that of a burst.</summary>
+        private long _peak;
+
+        /// <summary>Takes a sweep that finds too many messages; true if they are more than that peak.</summary>
         public bool Grows(int sweep, ulong floor, long count)
         {
-            var isOver = sweep - _start.Sweep >= StuckSweeps;
-            if (_lastSweep != sweep - 1 || (isOver && count <= _start.Count))
+            if (_lastSweep != sweep - 1)
             {
-                (_start, isOver) = ((sweep, floor, count), false);
+                (_start, _peak) = ((sweep, floor), 0);
             }
 
-            _lastSweep = sweep;
-            return isOver && floor != _start.Floor;
+            (_lastSweep, _peak) = (sweep, sweep - _start.Sweep < StuckSweeps ? Math.Max(_peak, count) : _peak);
+            return count > _peak && floor != _start.Floor;
         }
     }
 

@@ -118,6 +118,9 @@ internal sealed record SubscriptionRecord
     /// <summary>The number that deliveries carry; 0 for none.</summary>
     public int Identifier { get; init; }
 
+    /// <summary>For a filter that ends with <c>#</c>, whether a connection was allowed the level above. Only then can a denial of that be a mistake.</summary>
+    public bool HasHadParent { get; init; }
+
     /// <summary>The end of the log when the subscription began.</summary>
     public ulong Since { get; init; }
 

@@ -103,7 +103,8 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
             throw _hub.Failure($"has refused the stream {name}: {error["description"]}");
         }
 
-        var stream = new StreamSettings { Name = name, Subjects = [subject], Created = HubStream.CreatedOf(info), AllowsTtl = true, MaxMessagesPerSubject = 1 };
+        var (created, allowsTtl) = (HubStream.CreatedOf(info), (bool?)info["config"]?["allow_msg_ttl"] == true);
+        var stream = new StreamSettings { Name = name, Subjects = [subject], Created = created, AllowsTtl = allowsTtl, MaxMessagesPerSubject = 1 };
         return new HubStream(stream, _hub, settings.Options.MaxPayloadBytes, services) { IsFollowed = kind == "log" };
     }
 }

@@ -34,7 +34,7 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
             TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
             HelpLateAsync("first"), HelpLateAsync("second"), HangInTurnAsync(), FallBehindTwiceAsync(), JoinFullAsync(),
             AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync(), SubscribeAgainAsync(), ComeAndGoAsync(),
-            FallBehindSteadilyAsync("slow", "slow"), FallBehindSteadilyAsync("slower", "$share/workers/slower"), CatchUpAsync(), LetExpireAsync());
+            FallBehindSteadilyAsync("slow", "slow"), FallBehindSteadilyAsync("slower", "$share/workers/slower"), SaveOftenAsync(), CatchUpAsync(), LetExpireAsync());
         Ledger.Count("mqtt: long jobs beyond max_waiting");
     }
 
@@ -231,19 +231,40 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
         Check(worker.IsConnected || filter == topic, "mqtt member that is always too slow: is disconnected");
     }
 
+    /// <summary>As a busy session with QoS 2 does, this one saves its record more often than a sweep can count and write.</summary>
+    private async Task SaveOftenAsync()
+    {
+        var device = await ConnectAsync();
+        device.Client.HoldAcks(true);
+        await SubscribeAsync(device, "restless");
+        for (var count = 0; count < 11 && device.IsConnected; count++)
+        {
+            await PublishAsync("restless", count == 0 ? 2 * MaxWaiting : 4);
+            for (var end = World.Now + TimeSpan.FromSeconds(4); World.Now < end && device.IsConnected; await World.WaitAsync(count < 8 ? 1 : 0))
+            {
+                await SubscribeAsync(device, "restless");
+            }
+
+            FinishJob(device);
+        }
+
+        Check(!device.IsConnected, "mqtt device that is too slow and often saves its session: is not limited");
+    }
+
+    /// <summary>The burst lasts for several sweeps, and so goes on after the first has found too many messages.</summary>
     private async Task CatchUpAsync()
     {
         var device = await ConnectAsync();
         device.Client.HoldAcks(true);
         await SubscribeAsync(device, "burst");
-        await PublishAsync("burst", 3 * MaxWaiting);
         for (var count = 0; count < 20; count++)
         {
+            await PublishAsync("burst", count < 4 ? MaxWaiting : 0);
             await World.WaitAsync(5);
             FinishJob(device);
         }
 
-        await FinishAsync(device, 3 * MaxWaiting, "mqtt device that slowly catches up");
+        await FinishAsync(device, 4 * MaxWaiting, "mqtt device that slowly catches up");
     }
 
     /// <summary>Messages that have expired take no room from the one that has not.</summary>

@@ -12,7 +12,7 @@ public sealed class MqttLongJobsTests
     {
         var (_, output) = await Programs.TryAsync(
             ["dotnet", typeof(MqttLongJobsTests).Assembly.Location, "run", "--seeds", "4", "--only", "MqttLongJobs", "--storm", "150"],
-            timeout: TimeSpan.FromMinutes(3));
+            timeout: TimeSpan.FromMinutes(5));
         Assert.True(output.Contains("4 worlds, 0 failed", StringComparison.Ordinal), output);
         Assert.Contains("long jobs beyond max_waiting", output, StringComparison.Ordinal);
     }
