@@ -15,9 +15,6 @@ internal sealed partial class Sweeper
     /// <summary>Most stretches in which the messages of a session are counted, since each takes two requests.</summary>
     private const int MaxStretches = 8;
 
-    /// <summary>Writes that one sweep may lose to those of a client that reconnects.</summary>
-    private const int MaxDropTries = 4;
-
     /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
     private async Task<bool> LimitAsync(Entry entry)
     {
@@ -55,7 +52,11 @@ internal sealed partial class Sweeper
         var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
         if (isConnected && !(entry.Stall ??= new()).Count(holder))
         {
-            await (isTooSlow ? DropBacklogAsync(entry, record, waiting) : Task.CompletedTask);
+            if (isTooSlow)
+            {
+                await DropBacklogAsync(entry, record, waiting);
+            }
+
             return false;
         }
 
@@ -88,7 +89,7 @@ internal sealed partial class Sweeper
     {
         if (CountExcess(waiting) is > 0 and var excess)
         {
-            await TryDropAsync(entry.Session with { Record = record }, await SkipAsync(waiting, excess), excess);
+            await DropUpToAsync(entry.Session with { Record = record }, await SkipAsync(waiting, excess), excess);
         }
     }
 
@@ -104,15 +105,19 @@ internal sealed partial class Sweeper
             return;
         }
 
-        // The connection would end with the drop anyway. Only its own server can end it first.
-        await (owners.Find(entry.Session.Key)?.EndAsync(ReasonCode.QuotaExceeded) ?? Task.CompletedTask);
-        for (var tries = 0; tries < MaxDropTries; tries++)
+        // The connection would end with the drop anyway. Its own server ends it first, and so has the record to itself for a moment.
+        if (owners.Find(entry.Session.Key) is { } owner)
         {
+            await owner.EndAsync(ReasonCode.QuotaExceeded);
             var stored = await stores.Sessions.ReadAsync(entry.Session.Key);
-            if (stored.Record?.In(stores.Log.Id) is not { } current || SessionSubscription.ReadingOf(current).Position >= position
-                || await TryDropAsync(stored with { Record = current }, position, excess))
+            if (record.Expiry == 0)
             {
-                return;
+                // The session has ended with its connection, and all its messages with it.
+                CountDrop(record, waiting.Sum(static one => one.Count));
+            }
+            else if (stored.Record?.In(stores.Log.Id) is { } current && current.Position < position)
+            {
+                await DropUpToAsync(stored with { Record = current }, position, excess);
             }
         }
     }
@@ -124,21 +129,18 @@ internal sealed partial class Sweeper
         return count <= max ? 0 : count - max + (max / 10);
     }
 
-    /// <summary>Moves a session past some of its waiting messages; false if it has changed.</summary>
-    private async Task<bool> TryDropAsync(StoredSession session, ulong position, long count)
+    /// <summary>Moves a session past some of its waiting messages, unless it has changed.</summary>
+    private async Task DropUpToAsync(StoredSession session, ulong position, long count)
     {
         var record = session.Record!;
         var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
 
         // The log keeps all that is behind a message which a member has given back.
         var share = record.Share is null ? null : record.Share with { Returned = [] };
-        if (!await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
+        if (await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
         {
-            return false;
+            CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
         }
-
-        CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
-        return true;
     }
 
     /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>

@@ -34,7 +34,8 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
             TakeOverFromHungAsync(), HandOnTwiceAsync(), WorkAloneAsync(), StayBehindAloneAsync(), EndEachConnectionAsync(),
             HelpLateAsync("first"), HelpLateAsync("second"), HangInTurnAsync(), FallBehindTwiceAsync(), JoinFullAsync(),
             AddFiltersAsync("waiting", window: 1), AddFiltersAsync("passed", window: 10), SubscribeToOldAsync(), SubscribeAgainAsync(), ComeAndGoAsync(),
-            FallBehindSteadilyAsync("slow", "slow"), FallBehindSteadilyAsync("slower", "$share/workers/slower"), SaveOftenAsync(), CatchUpAsync(), LetExpireAsync());
+            FallBehindSteadilyAsync("slow", "slow"), FallBehindSteadilyAsync("slower", "$share/workers/slower"), SaveOftenAsync(), CatchUpAsync(),
+            LetExpireAsync());
         Ledger.Count("mqtt: long jobs beyond max_waiting");
     }
 
@@ -234,7 +235,7 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
     /// <summary>As a busy session with QoS 2 does, this one saves its record more often than a sweep can count and write.</summary>
     private async Task SaveOftenAsync()
     {
-        var device = await ConnectAsync();
+        var device = await ConnectAsync(expiry: 600);
         device.Client.HoldAcks(true);
         await SubscribeAsync(device, "restless");
         for (var count = 0; count < 11 && device.IsConnected; count++)
