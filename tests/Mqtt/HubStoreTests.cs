@@ -171,7 +171,7 @@ public sealed class HubStoreTests
         using var publisher = await edge.ConnectAsync(new Hello());
         foreach (var (number, payload) in payloads.Index())
         {
-            await publisher.PublishAsync(topics[number % 2 * 75], payload);
+            await publisher.PublishAsync(topics[number % 2 * Array.LastIndexOf(results, (byte)1)], payload);
         }
 
         using var back = await edge.ConnectAsync(hello);
