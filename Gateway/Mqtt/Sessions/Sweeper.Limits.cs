@@ -97,28 +97,33 @@ internal sealed partial class Sweeper
     private async Task DropBacklogAsync(Entry entry, SessionRecord record, List<Stretch> waiting)
     {
         var excess = CountExcess(waiting);
-        var position = await SkipAsync(waiting, excess);
         if (record.Share is not null)
         {
-            shares.Dismiss(record.ClientId, new Dismissal(Id: 0, Stays: true) { KeepsConnection = true, DroppedUpTo = position });
+            shares.Dismiss(record.ClientId, new Dismissal(Id: 0, Stays: true) { KeepsConnection = true, DroppedUpTo = await SkipAsync(waiting, excess) });
             CountDrop(record, excess);
             return;
         }
 
         // The connection would end with the drop anyway. Its own server ends it first, and so has the record to itself for a moment.
-        if (owners.Find(entry.Session.Key) is { } owner)
+        if (owners.Find(entry.Session.Key) is not { } owner)
         {
+            return;
+        }
+
+        if (record.Expiry == 0)
+        {
+            // The session ends with its connection, and all its messages with it.
             await owner.EndAsync(ReasonCode.QuotaExceeded);
-            var stored = await stores.Sessions.ReadAsync(entry.Session.Key);
-            if (record.Expiry == 0)
-            {
-                // The session has ended with its connection, and all its messages with it.
-                CountDrop(record, waiting.Sum(static one => one.Count));
-            }
-            else if (stored.Record?.In(stores.Log.Id) is { } current && current.Position < position)
-            {
-                await DropUpToAsync(stored with { Record = current }, position, excess);
-            }
+            CountDrop(record, waiting.Sum(static one => one.Count));
+            return;
+        }
+
+        var position = await SkipAsync(waiting, excess);
+        await owner.EndAsync(ReasonCode.QuotaExceeded);
+        var stored = await stores.Sessions.ReadAsync(entry.Session.Key);
+        if (stored.Record?.In(stores.Log.Id) is { } current && current.Position < position)
+        {
+            await DropUpToAsync(stored with { Record = current }, position, excess);
         }
     }
 
