@@ -89,6 +89,10 @@ cd "$WORK"
 store 1
 await 1
 use 1 1
+
+# The compiler inlines what is frequent, and a server passes on many messages in the time that it takes to store one.
+load fanout 100000 --server nats://127.0.0.1:24611
+load mqtt-pubsub 200000 --server nats://127.0.0.1:24641
 stop 1
 store 1
 await 1

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
@@ -39,14 +40,15 @@ internal sealed partial class MqttConnection
     }
 
     /// <summary>
-    /// Lets the client answer the request of another device. It is told the response topic in the header, and not the reply subject, unless a service
+    /// Passes a message on so that the client can answer it. It is told the response topic in the header, and not the reply subject, unless a service
     /// import has made that subject: the topic then belongs to another account.
     /// </summary>
-    private PublishedMessage MakeAnswerable(PublishedMessage message)
+    private AppendResult PassAnswerable(in PublishedMessage message, bool isRetained, int identifier)
     {
         if (message.ReplyTo.StartsWith("_R_."u8))
         {
-            return message.Headers.IsEmpty ? message : message with { Headers = HeaderBlock.Rewrite(message.Headers, "", "Nmqtt-Reply:") };
+            var headers = message.Headers.IsEmpty ? [] : HeaderBlock.Rewrite(message.Headers, "", "Nmqtt-Reply:");
+            return _output!.Pass(message with { Headers = headers }, isRetained, identifier);
         }
 
         if (Connection.Permissions is { } permissions && HeaderBlock.Find(message.Headers, MqttHeaders.Reply) is { IsEmpty: false } response
@@ -56,7 +58,7 @@ internal sealed partial class MqttConnection
             permissions.AllowDelivery(message with { ReplyTo = response });
         }
 
-        return message;
+        return _output!.Pass(message, isRetained, identifier);
     }
 
     private byte[]? ReplySubjectOf(in ConnectionProperties properties)

@@ -43,10 +43,10 @@ internal sealed partial class MqttConnection
 
         if (!record.ReadsLog || !IsInLog(message))
         {
-            return !_isVersion5 && subscription.QueueGroup is null && _session!.SubscriptionCount > 1 && IsPassedByOlder(record, message)
-                ? AppendResult.Refused
-                : _output!.Pass(
-                    _isVersion5 ? MakeAnswerable(message) : message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
+            var isRetained = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers);
+            return _isVersion5 ? PassAnswerable(message, isRetained, record.Identifier)
+                : subscription.QueueGroup is null && _session!.SubscriptionCount > 1 && IsPassedByOlder(record, message) ? AppendResult.Refused
+                : _output!.Pass(message, isRetained, record.Identifier);
         }
 
         if (subscription.QueueGroup is null)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Bayou.Gateway.Mqtt.Packets;
@@ -109,6 +110,7 @@ internal sealed record WillPacket(byte[] Properties, byte[] Topic, byte[] Payloa
 /// <summary>A client's PUBLISH; a view over its buffer.</summary>
 internal readonly ref struct PublishPacket
 {
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public PublishPacket(int flags, ReadOnlySpan<byte> body, bool isVersion5)
     {
         (Qos, IsRetained, IsDuplicate) = ((byte)((flags >> 1) & 3), (flags & 1) != 0, (flags & 8) != 0);

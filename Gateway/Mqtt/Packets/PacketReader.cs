@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 
@@ -12,8 +13,9 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
     /// <summary>The bytes that have not been read.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = body;
 
-    /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character.</summary>
-    public static bool IsText(ReadOnlySpan<byte> bytes) => bytes.Length <= ushort.MaxValue && !bytes.Contains((byte)0) && Utf8.IsValid(bytes);
+    /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character. Most are ASCII, which one search shows.</summary>
+    public static bool IsText(ReadOnlySpan<byte> bytes) =>
+        bytes.Length <= ushort.MaxValue && (!bytes.ContainsAnyExceptInRange((byte)1, (byte)0x7F) || (!bytes.Contains((byte)0) && Utf8.IsValid(bytes)));
 
     /// <summary>Whether a text is not empty, and each of its wildcards is a whole level, <c>#</c> only the last.</summary>
     public static bool IsFilter(ReadOnlySpan<char> text)
@@ -54,6 +56,7 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
 
     public byte ReadByte() => Take(1)[0];
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ushort ReadUInt16() => BinaryPrimitives.ReadUInt16BigEndian(Take(sizeof(ushort)));
 
     public uint ReadUInt32() => BinaryPrimitives.ReadUInt32BigEndian(Take(sizeof(uint)));
@@ -66,8 +69,10 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
         return value;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadBinary() => Take(ReadUInt16());
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadText() =>
         ReadBinary() is var text && IsText(text) ? text : throw MqttException.Malformed("a text is not UTF-8, or has a null character");
 
@@ -87,6 +92,7 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ReadOnlySpan<byte> Take(int count)
     {
         if (count > Rest.Length)

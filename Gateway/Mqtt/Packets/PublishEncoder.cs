@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
@@ -15,6 +16,7 @@ internal readonly ref struct PublishEncoder(ReadOnlySpan<byte> topic, PublishFla
 
     public bool WithHeaders => false;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Measure(scoped in PublishedMessage message)
     {
         var body = MeasureBody(message);
@@ -23,6 +25,7 @@ internal readonly ref struct PublishEncoder(ReadOnlySpan<byte> topic, PublishFla
 
     public bool TryTake() => true;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Write(scoped Span<byte> destination, scoped in PublishedMessage message)
     {
         destination[0] = (byte)(((int)PacketKind.Publish << 4) | (flags.IsDuplicate ? 8 : 0) | (flags.Qos << 1) | (flags.IsRetained ? 1 : 0));
@@ -47,6 +50,7 @@ internal readonly ref struct PublishEncoder(ReadOnlySpan<byte> topic, PublishFla
         return at + message.Payload.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int MeasureBody(scoped in PublishedMessage message) => sizeof(ushort) + _topic.Length + (flags.Qos > 0 ? sizeof(ushort) : 0)
         + (isVersion5 ? PacketWriter.MeasureVarInt(_properties.Length) + _properties.Length : 0) + message.Payload.Length;
 }

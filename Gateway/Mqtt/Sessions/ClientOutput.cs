@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Topics;
@@ -78,9 +79,10 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
     }
 
     /// <summary>Queues a PUBLISH. It is refused if its subject is no topic, or the client takes no packet of its size. The caller settles the result.</summary>
+    [SkipLocalsInit]
     public AppendResult Publish(in PublishedMessage message, PublishFlags flags, scoped ReadOnlySpan<int> identifiers, uint age = 0)
     {
-        var topic = message.Subject.Length <= StackTopicBytes ? stackalloc byte[message.Subject.Length] : new byte[message.Subject.Length];
+        var topic = message.Subject.Length <= StackTopicBytes ? stackalloc byte[StackTopicBytes] : new byte[message.Subject.Length];
         topic = topic[..TopicNames.WriteTopic(message.Subject, topic)];
         if (topic.IsEmpty)
         {

@@ -15,13 +15,16 @@ internal static class TopicNames
     private static readonly SearchValues<byte> Blanks = SearchValues.Create(" \t\n\r\f\x7F"u8);
     private static readonly SearchValues<byte> Special = SearchValues.Create(" \t\n\r\f\x7F.*>+#"u8);
 
+    /// <summary>A subject of these characters alone, as nearly all are, is a valid topic once its dots are slashes.</summary>
+    private static readonly SearchValues<byte> Ordinary = SearchValues.Create("$-.0123456789:ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"u8);
+
     /// <summary>The beginning of the subjects that the server keeps for itself.</summary>
     public static ReadOnlySpan<byte> OwnPrefix => "$MQTT."u8;
 
     private static ReadOnlySpan<byte> Digits => "0123456789ABCDEF"u8;
 
     /// <summary>Writes the subject of a topic; false if the topic is empty or has a wildcard.</summary>
-    public static bool TryWriteSubject(ReadOnlySpan<byte> topic, IBufferWriter<byte> subject)
+    public static bool TryWriteSubject(ReadOnlySpan<byte> topic, ArrayBufferWriter<byte> subject)
     {
         if (topic is not ([] or [Slash, ..] or [.., Slash]) && !topic.ContainsAny(Special) && topic.IndexOf("//"u8) < 0)
         {
@@ -71,17 +74,23 @@ internal static class TopicNames
     /// <summary>Writes the topic of a subject, which is never longer, and returns its length; 0 for a subject that cannot be a topic.</summary>
     public static int WriteTopic(ReadOnlySpan<byte> subject, Span<byte> topic)
     {
-        if (subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsText(subject))
+        var isOrdinary = subject.Length <= ushort.MaxValue && !subject.ContainsAnyExcept(Ordinary);
+        if (!isOrdinary && (subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsText(subject)))
         {
             return 0;
         }
 
-        if (!subject.Contains(Slash))
+        if (isOrdinary || !subject.Contains(Slash))
         {
             subject.Replace(topic, Dot, Slash);
             return subject.Length;
         }
 
+        return WriteUnescaped(subject, topic);
+    }
+
+    private static int WriteUnescaped(ReadOnlySpan<byte> subject, Span<byte> topic)
+    {
         var length = 0;
         foreach (var range in subject.Split(Dot))
         {

@@ -6,6 +6,7 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>Appends the parts of an operation to a span; each method returns the position after the bytes that it wrote.</summary>
 internal static class LineWriter
 {
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Append(Span<byte> destination, int position, ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(destination[position..]);

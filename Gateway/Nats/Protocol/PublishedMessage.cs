@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Protocol;
@@ -63,6 +64,7 @@ public readonly ref struct PublishedMessage
     };
 
     /// <summary>A copy with the size digits set, for messages whose sizes the server formats because no publisher wrote them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal PublishedMessage WithSizes(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> total) => new()
     {
         Publisher = Publisher,

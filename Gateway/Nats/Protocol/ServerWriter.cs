@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using static Bayou.Gateway.Protocol.LineWriter;
 
 namespace Bayou.Gateway.Protocol;
@@ -24,6 +25,7 @@ public static class ServerWriter
     public static byte[] NoRespondersOn(ReadOnlySpan<byte> subject) => [.. "NATS/1.0 503\r\nNats-Subject: "u8, .. subject, .. "\r\n\r\n"u8];
 
     /// <summary>Bytes that <see cref="WriteMessage"/> writes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int MeasureMessage(in PublishedMessage message, ReadOnlySpan<byte> sid, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
         var length = message.ShownSubject.Length + sid.Length + message.Payload.Length + "MSG "u8.Length + 2 + 2 + 2;
@@ -39,6 +41,7 @@ public static class ServerWriter
 
     /// <summary>Writes a message. <paramref name="plainSizeDigits"/> is the length of the payload alone.</summary>
     /// <returns>The bytes written.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int WriteMessage(
         Span<byte> destination, in PublishedMessage message, ReadOnlySpan<byte> sid, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {

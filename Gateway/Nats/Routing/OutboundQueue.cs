@@ -93,6 +93,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>Appends a message, which the receiver's encoder writes straight into a slab.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public AppendResult Append<TEncoder>(scoped in PublishedMessage message, scoped ref TEncoder encoder)
         where TEncoder : struct, IMessageEncoder, allows ref struct
     {
@@ -391,6 +392,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         return true;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private Span<byte> Reserve(int length)
     {
         if (_tail is null || _tail.Length - _tailLength < length)
