@@ -14,6 +14,9 @@ public interface IChannelPorts
     /// <summary>Whether this process can hold replicas at all.</summary>
     bool HasReplicas => true;
 
+    /// <summary>Grows whenever this process finds that another server has ended or fallen silent. Any thread.</summary>
+    int LossCount => 0;
+
     /// <summary>The channel, or null where its grain has to be asked: it does not exist yet, or has no replica here.</summary>
     IChannelPort? Find(ChannelName channel);
 

@@ -74,7 +74,7 @@ public sealed class JetStreamGateway : IDisposable
         };
         SuperCluster?.Publishes.ExpectAcks = _catalog.ExpectAcks;
         _open = account => new JetStreamApi(
-            account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System)
+            account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System, _stopping.Token)
         {
             RequestTimeout = streaming.RequestTimeout,
             Ready = Ready,

@@ -15,6 +15,9 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     /// <summary>Whether this process holds replicas of channels. A standalone gateway forwards everything.</summary>
     public bool HasReplicas => locals.HasReplicas;
 
+    /// <inheritdoc cref="IChannelPorts.LossCount"/>
+    public int LossCount => locals.LossCount;
+
     /// <summary>The clock that times calls.</summary>
     public TimeProvider Time => time;
 
@@ -114,6 +117,9 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     /// <inheritdoc cref="IChannelPorts.IsAbsent"/>
     public bool IsAbsent(ChannelName channel) => locals.IsAbsent(channel);
 
+    /// <inheritdoc cref="IChannelPort.HoldsLease"/>
+    public bool IsLedHere(ChannelName channel) => locals.Find(channel) is { HoldsLease: true };
+
     /// <summary>Passes acks to a consumer; false if the consumer does not exist or takes no acks.</summary>
     public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(
         channel,
@@ -132,7 +138,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     /// client's other requests, such as one for the consumer's figures. While a silo is being replaced they go over a link.
     /// </summary>
     private async Task<bool> AskConsumerAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> directly) =>
-        (locals.Find(channel) is { HoldsLease: true } && await directly()) || await AskGrainAsync(channel, byGrain, directly);
+        (IsLedHere(channel) && await directly()) || await AskGrainAsync(channel, byGrain, directly);
 
     private Task<bool> AskGrainAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => CallAsync(channel, async () =>
     {

@@ -25,8 +25,11 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
     private volatile Dictionary<string, LinkedSilo> _silos = new(StringComparer.Ordinal);
     private TaskCompletionSource _nextLoss = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private uint _turn;
+    private int _lossCount;
 
     public bool HasReplicas => false;
+
+    public int LossCount => Volatile.Read(ref _lossCount);
 
     /// <summary>Completes when the next silo that has been answering loses its link, or hangs.</summary>
     public Task NextLoss => Volatile.Read(ref _nextLoss).Task;
@@ -57,7 +60,12 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
             _silos = others;
         }
 
-        _ = removed?.DisposeAsync().AsTask();
+        if (removed is not null)
+        {
+            // A link that has never had an answer reports no loss.
+            Interlocked.Increment(ref _lossCount);
+            _ = removed.DisposeAsync().AsTask();
+        }
     }
 
     /// <summary>Whether a silo has stood still for many seconds, with its connections open.</summary>
@@ -119,7 +127,11 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
 
     internal void Forget(LinkedChannel channel) => _channels.Remove(channel.Name);
 
-    private void OnLost() => Interlocked.Exchange(ref _nextLoss, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    private void OnLost()
+    {
+        Interlocked.Increment(ref _lossCount);
+        Interlocked.Exchange(ref _nextLoss, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
 
     private async Task<bool> AcknowledgeAsync(LinkedSilo silo, SubscriptionId subscription, AckBatch acks)
     {

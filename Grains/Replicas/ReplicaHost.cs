@@ -211,6 +211,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>Where the channels are. Any thread.</summary>
     internal ChannelRegistry Registry => _channels;
 
+    int IChannelPorts.LossCount => _services.Liveness.LossCount;
+
     IChannelPort? IChannelPorts.Find(ChannelName channel) => FindChannel(channel);
 
     bool IChannelPorts.IsAbsent(ChannelName channel) => _channels.IsAbsent(channel);

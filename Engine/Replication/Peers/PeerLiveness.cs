@@ -12,12 +12,16 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     private readonly Lock _gate = new();
     private readonly SortedDictionary<SiloNumber, Peer> _peers = [];
     private long _lookedAt;
+    private int _lossCount;
 
     /// <summary>The length of a <see cref="LeaderLease"/>: shorter than a promise, the suspicion timeout, by more than clocks drift in that time.</summary>
     public TimeSpan Lease { get; } = suspectAfter * 0.7;
 
     /// <summary>How long no other leader can exist after a leader was last sure to be the only one.</summary>
     public TimeSpan Grace { get; } = suspectAfter * 0.3;
+
+    /// <summary>How often a silo was taken for dead, or found to have restarted.</summary>
+    public int LossCount => Volatile.Read(ref _lossCount);
 
     public bool IsAlive(SiloNumber silo)
     {
@@ -109,6 +113,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
             if (heard == HeardStart.Newer)
             {
                 peer.Sent = 0;
+                _lossCount++;
             }
 
             peer.Newest = start;
@@ -163,6 +168,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
             if (isNews)
             {
                 peer!.IsAlive = false;
+                _lossCount++;
             }
 
             return isNews;
@@ -212,6 +218,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
                 {
                     peer.IsAlive = false;
                     suspects.Add(silo);
+                    _lossCount++;
                 }
             }
         }

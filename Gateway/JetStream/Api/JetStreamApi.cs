@@ -57,7 +57,7 @@ internal sealed partial class JetStreamApi
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
         StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger, IServerReplicas? replicas = null,
-        Account? system = null)
+        Account? system = null, CancellationToken stopping = default)
     {
         _router = account.Router;
         _channels = channels;
@@ -86,7 +86,8 @@ internal sealed partial class JetStreamApi
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
         var letters = new LetterChecks(Streams, logger);
-        Consumers = new ConsumerRequests(Streams, grains, channels, options.JetStream.ConsumerPolicies, letters, time, Advisories);
+        var passed = new PassedPulls(grains, channels, Replies, time, stopping);
+        Consumers = new ConsumerRequests(Streams, grains, passed, options.JetStream.ConsumerPolicies, letters, time, Advisories);
         _pulls = new PullQueues(time);
         var reads = new DirectReads(Streams.Account, channels, time, catalog.SuperCluster is null ? null : new MirrorChecks(grains, time));
         _gets = new DirectGets(reads, grains, stored, Replies, settings, time);

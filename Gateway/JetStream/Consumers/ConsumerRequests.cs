@@ -15,7 +15,7 @@ namespace Bayou.Gateway.JetStream.Consumers;
 
 /// <summary>Answers API requests about consumers, and forwards pull requests.</summary>
 internal sealed class ConsumerRequests(
-    StreamRequests streams, IGrainFactory grains, ChannelClient channels, IReadOnlyDictionary<string, ConsumerPolicy> policies, LetterChecks letters,
+    StreamRequests streams, IGrainFactory grains, PassedPulls pulls, IReadOnlyDictionary<string, ConsumerPolicy> policies, LetterChecks letters,
     TimeProvider time, Advisories advisories)
 {
     private const int NameLength = 8;
@@ -51,7 +51,7 @@ internal sealed class ConsumerRequests(
             return refusal;
         }
 
-        var isTaken = await channels.PullAsync(new ChannelName(channel), consumer, request.ToOrder(inbox));
+        var isTaken = await pulls.PassAsync(new ChannelName(channel), consumer, request.ToOrder(inbox), config.MaxWaiting);
         return isTaken ? default(ReadOnlyMemory<byte>?) : ServerWriter.NoResponders.ToArray();
     }
 

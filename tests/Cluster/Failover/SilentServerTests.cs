@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.Json;
 using Bayou.ClusterTests.Chaos;
@@ -64,7 +63,7 @@ public sealed class SilentServerTests(ThreeNodes nodes)
     {
         var cluster = await nodes.GetAsync();
         using var directory = new TemporaryDirectory();
-        await using var gateway = PrepareGateway(directory);
+        await using var gateway = nodes.PrepareGateway(directory);
         await gateway.StartAsync();
         await using var client = await ServerCluster.ConnectAsync(gateway);
         var staying = client.Subscribe($"to.{_stream}1");
@@ -92,7 +91,7 @@ public sealed class SilentServerTests(ThreeNodes nodes)
         {
             await nodes.GetAsync();
             using var directory = new TemporaryDirectory();
-            await using var gateway = PrepareGateway(directory);
+            await using var gateway = nodes.PrepareGateway(directory);
             await gateway.StartAsync();
             await using var client = await ServerCluster.ConnectAsync(gateway);
             using var before = await StreamApi.AskAsync(client, "STREAM.NAMES", request: null);
@@ -106,13 +105,6 @@ public sealed class SilentServerTests(ThreeNodes nodes)
                 await node.KillAsync();
             }
         }
-    }
-
-    private ClusterNode PrepareGateway(TemporaryDirectory directory)
-    {
-        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("gateway.conf") };
-        File.WriteAllText(launch.ConfigurationFile, nodes.ConfigureGateway(launch));
-        return new ClusterNode("gateway", new IPEndPoint(IPAddress.Loopback, launch.Port), launch);
     }
 
     private static async Task CreatePushedAsync(NatsConnection client, string stream)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Bayou.ClusterTests.Hosting;
 using Bayou.TestKit;
 using Bayou.TestKit.Stan;
@@ -70,6 +71,14 @@ public sealed class ThreeNodes : IAsyncDisposable, ICollectionFixture<ThreeNodes
         }
 
         _directory.Dispose();
+    }
+
+    /// <summary>A gateway to the cluster, not started yet.</summary>
+    internal ClusterNode PrepareGateway(TemporaryDirectory directory)
+    {
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("gateway.conf") };
+        File.WriteAllText(launch.ConfigurationFile, ConfigureGateway(launch));
+        return new ClusterNode("gateway", new IPEndPoint(IPAddress.Loopback, launch.Port), launch);
     }
 
     /// <summary>The configuration file of a gateway to the cluster.</summary>
