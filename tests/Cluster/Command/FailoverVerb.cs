@@ -26,7 +26,7 @@ internal static class FailoverVerb
     private static async Task<int> MeasureAsync(int rounds, DirectoryInfo? logs)
     {
         using var directory = new TemporaryDirectory();
-        await using var cluster = await ServerCluster.StartAsync(directory.Path);
+        await using var cluster = await ServerCluster.StartAsync(directory.Path, static node => node with { More = "jetstream: enabled" });
         try
         {
             var channels = await ThreeNodes.OpenChannelsAsync(cluster, Channels);
@@ -49,13 +49,14 @@ internal static class FailoverVerb
         var measured = new List<FailoverRound>();
         for (var i = 1; i <= rounds; i++)
         {
-            measured.Add(await FailoverRound.RunAsync(cluster, channels, end, hasSubscriber: true));
+            measured.Add(await FailoverRound.RunAsync(cluster, channels, end, hasReaders: true));
             Console.WriteLine($"{DateTime.UtcNow:HH:mm:ss.fff} {signal} {i}: {measured[^1]}");
         }
 
         Console.WriteLine($"{signal} {"ms",-24} {"median",8} {"worst",8}");
         Print("next ack", [.. measured.Select(static round => round.Takeover)]);
-        Print("no delivery", [.. measured.Select(static round => round.Silence)]);
+        Print("pause of the consumer", [.. measured.Select(static round => round.ConsumerSilence)]);
+        Print("pause of the subscriber", [.. measured.Select(static round => round.Silence)]);
         Print("slowest publish", [.. measured.Select(static round => round.Slowest)]);
         Print("slowest elsewhere", [.. measured.Select(static round => round.SlowestElsewhere)]);
         Console.WriteLine(

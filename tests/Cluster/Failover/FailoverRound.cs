@@ -12,6 +12,7 @@ namespace Bayou.ClusterTests.Failover;
 /// <param name="SlowestElsewhere">The longest that a publish to those took.</param>
 /// <param name="RefusalsElsewhere">Publishes to those that were refused.</param>
 /// <param name="Silence">The longest time without a delivery to the channel's subscriber; zero if it had none.</param>
+/// <param name="ConsumerSilence">The same for its consumer of JetStream.</param>
 internal sealed record FailoverRound(
     string Node,
     TimeSpan Takeover,
@@ -20,17 +21,19 @@ internal sealed record FailoverRound(
     int ElsewhereChannels,
     TimeSpan SlowestElsewhere,
     IReadOnlyList<string> RefusalsElsewhere,
-    TimeSpan Silence)
+    TimeSpan Silence,
+    TimeSpan ConsumerSilence)
 {
     /// <summary>Has the leader of the first channel killed, or stopped in order, while all channels are published to; then starts it again.</summary>
     public static async Task<FailoverRound> RunAsync(
-        ServerCluster cluster, IReadOnlyList<string> channels, Func<ClusterNode, Task> end, bool hasSubscriber = false)
+        ServerCluster cluster, IReadOnlyList<string> channels, Func<ClusterNode, Task> end, bool hasReaders = false)
     {
         var leader = cluster.LeaderOf(channels[0]);
         ClusterNode[] others = [.. cluster.Except(leader)];
         string[] elsewhere = [.. channels.Where(channel => cluster.LeaderOf(channel) != leader)];
         var publishers = new List<SteadyPublisher>();
-        await using var subscriber = hasSubscriber ? await SteadySubscriber.StartAsync(others[1], channels[0]) : null;
+        await using var subscriber = hasReaders ? await SteadySubscriber.StartAsync(others[1], channels[0]) : null;
+        await using var consumer = hasReaders ? await SteadyConsumer.StartAsync(others[1], channels[0]) : null;
         try
         {
             publishers.Add(await SteadyPublisher.StartAsync(others[0], channels[0]));
@@ -39,13 +42,13 @@ internal sealed record FailoverRound(
                 publishers.Add(await SteadyPublisher.StartAsync(others[1], channel));
             }
 
-            await (subscriber?.NextAsync() ?? Task.CompletedTask);
+            await NextDeliveriesAsync();
             var signalled = Stopwatch.GetTimestamp();
             var next = publishers[0].NextAckAsync(signalled);
             var ended = end(leader);
             var takeover = await next;
             await ended;
-            await (subscriber?.NextAsync() ?? Task.CompletedTask);
+            await NextDeliveriesAsync();
             foreach (var publisher in publishers)
             {
                 await publisher.StopAsync();
@@ -59,7 +62,8 @@ internal sealed record FailoverRound(
                 elsewhere.Length,
                 publishers.Skip(1).Select(static publisher => publisher.Slowest).DefaultIfEmpty().Max(),
                 [.. publishers.Skip(1).SelectMany(static publisher => publisher.Refusals.Select(refusal => $"{publisher.Channel}: {refusal}"))],
-                subscriber?.Silence ?? TimeSpan.Zero);
+                subscriber?.Pauses.Longest ?? TimeSpan.Zero,
+                consumer?.Pauses.Longest ?? TimeSpan.Zero);
         }
         finally
         {
@@ -70,6 +74,8 @@ internal sealed record FailoverRound(
 
             await cluster.RestoreAsync();
         }
+
+        Task NextDeliveriesAsync() => hasReaders ? Task.WhenAll(subscriber!.Pauses.NextAsync(), consumer!.Pauses.NextAsync()) : Task.CompletedTask;
     }
 
     public override string ToString() => string.Create(
