@@ -111,6 +111,10 @@ internal sealed record WantedMembers(IReadOnlyList<ulong> Voters, IReadOnlyColle
     public bool IsFormer(ulong member) => new ReplicaId(member) is var id && Former.Select(static former => new ReplicaId(former))
         .Any(former => former.Silo == id.Silo ? former.Incarnation >= id.Incarnation : WasReplacedBy(id.Silo, former.Silo));
 
+    /// <summary>Whether a later replica on the same silo has taken a member's place.</summary>
+    public bool IsRenewed(ulong member) => new ReplicaId(member) is var id && Voters.Concat(Leaving).Select(static other => new ReplicaId(other))
+        .Any(other => other.Silo == id.Silo && other.Incarnation > id.Incarnation);
+
     /// <summary>Whether the group has exactly the wanted members.</summary>
     public bool AreMet(ConfState current) =>
         current.VotersOutgoing.Count == 0

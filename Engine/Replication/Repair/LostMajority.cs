@@ -1,5 +1,6 @@
 using Bayou.Links;
 using Bayou.Raft;
+using Bayou.Raft.Membership;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
@@ -7,8 +8,9 @@ using Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication.Repair;
 
 /// <summary>
-/// Recovers a group that can never have a majority again, because voters were on silos that the cluster has removed or replaced. Every remaining
-/// member is asked first: this replica's idea of the voters may be out of date, and then another one has a longer log. Runs on the group's worker.
+/// Recovers a group that can never have a majority again, because voters were on silos that the cluster has removed or replaced, or have diverged and
+/// started over. Every remaining member is asked first: this replica's idea of the voters may be out of date, and then another one has a longer log.
+/// Runs on the group's worker.
 /// </summary>
 internal sealed class LostMajority(Replica replica, ReplicaServices services, LogRecovery recovery)
 {
@@ -39,7 +41,7 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services, Lo
         }
 
         var isVoteless = node.Leader == 0 && replica.IsVoteless;
-        if (!(isVoteless || (node.IsPromotable && voters.Any(IsGone))) || replica.WantedMembers() is not { } wanted)
+        if (replica.WantedMembers() is not { } wanted || !(isVoteless || (node.IsPromotable && voters.Any(voter => IsLost(voter, wanted)))))
         {
             (_answers, _voteless) = (null, null);
             return;
@@ -52,7 +54,9 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services, Lo
         }
         else
         {
-            LookForSurvivors(node, wanted, [.. others], [.. voters.Where(IsGone).Distinct()]);
+            // The successor of a renewed voter is among the others. Its answer shows that the voter has ended.
+            List<ulong> lost = [.. voters.Where(voter => IsLost(voter, wanted)).Distinct()];
+            LookForSurvivors(node, wanted, [.. others.Except(lost)], lost);
         }
     }
 
@@ -88,12 +92,13 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services, Lo
 
     /// <summary>
     /// Half of the voters have every committed entry among them, so they go on by themselves. Fewer may lack some, and go on only after an operator has removed
-    /// a lost silo, and was warned of that.
+    /// a lost silo, and was warned of that. The warning does not cover a renewed voter.
     /// </summary>
     private void LookForSurvivors(RaftNode node, WantedMembers wanted, List<ulong> others, List<ulong> gone)
     {
         var spare = Math.Min(Spare(node.ConfState.Voters), Spare(node.ConfState.VotersOutgoing));
-        if (spare > 0 || (spare < 0 && !gone.Exists(wanted.IsFormer)) || gone.TrueForAll(Dropped.Contains) || !IsNoneAhead(node, others))
+        if (spare > 0 || (spare < 0 && !(gone.Exists(wanted.IsFormer) && gone.TrueForAll(IsGone))) || gone.TrueForAll(Dropped.Contains)
+            || !IsNoneAhead(node, others, spare == 0 ? FindMereLearners(node) : []))
         {
             return;
         }
@@ -113,12 +118,26 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services, Lo
         int Spare(IReadOnlyList<ulong> voters) => voters.Count == 0 ? 1 : voters.Count - (2 * voters.Count(gone.Contains));
     }
 
-    /// <summary>Whether each of the other members has reported a log that is no longer than this one.</summary>
-    private bool IsNoneAhead(RaftNode node, List<ulong> others)
+    /// <summary>
+    /// The learners that can have no committed entry which half of the voters lack. Entries beyond this log were committed by the members before or after its
+    /// last change. If that has left a learner, both needed a majority of the present voters: <see cref="MembershipPlan"/> then changes voters only jointly.
+    /// There are none while the log may hold a change of voters that is not applied.
+    /// </summary>
+    private List<ulong> FindMereLearners(RaftNode node)
+    {
+        var unapplied = replica.Unapplied().ToArray();
+        var changes = unapplied.Where(static entry => entry.IsConfChange).Select(static entry => ConfChange.Decode(entry.Data).Steps).ToList();
+        var keepsVoters = replica.AppliedIndex + (ulong)unapplied.Length == node.LastIndex && (unapplied.Length == 0 || unapplied[^1].Term == node.LastTerm)
+            && changes.TrueForAll(static steps => steps.Count > 0 && steps.All(static step => step.Kind == ConfChangeKind.AddLearner));
+        return keepsVoters ? [.. node.ConfState.Learners, .. changes.SelectMany(static steps => steps).Select(static step => step.Replica)] : [];
+    }
+
+    /// <summary>Whether each of the other members has reported a log that is no longer than this one, or is one of these learners and says so.</summary>
+    private bool IsNoneAhead(RaftNode node, List<ulong> others, List<ulong> learners)
     {
         var own = (node.LastTerm, node.LastIndex);
-        return HaveAllSaid(
-            node, others, answer => own.CompareTo((answer.LastTerm, answer.LastIndex)) >= 0 && own.CompareTo((answer.FloorTerm, answer.FloorIndex)) >= 0);
+        return HaveAllSaid(node, others, answer => (answer.IsVoteless && learners.Contains(answer.From))
+            || (own.CompareTo((answer.LastTerm, answer.LastIndex)) >= 0 && own.CompareTo((answer.FloorTerm, answer.FloorIndex)) >= 0));
     }
 
     /// <summary>Whether each of the other members has given such an answer. Asks those that have not.</summary>
@@ -138,6 +157,9 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services, Lo
 
         return open.Count == 0;
     }
+
+    private bool IsLost(ulong voter, WantedMembers wanted) =>
+        IsGone(voter) || (voter != replica.Id.Value && !wanted.Voters.Contains(voter) && wanted.IsRenewed(voter));
 
     private bool IsGone(ulong member) => services.Peers.Current.IsGone(new ReplicaId(member).Silo);
 }

@@ -19,6 +19,22 @@ public sealed class MembershipPlanTests
         Assert.Equal(new ConfChangeStep(ConfChangeKind.AddLearner, 4), Assert.Single(change.Steps));
     }
 
+    /// <summary>A group that has lost half of its voters relies on this when it does not wait for a learner that is ahead.</summary>
+    [Fact]
+    public void ChangeOfVotersThatIsNotJoint_LeavesNoLearner()
+    {
+        var sets = Enumerable.Range(0, 32).Select(static bits => new ulong[] { 1, 2, 3, 4, 5 }.Where((_, i) => ((bits >> i) & 1) != 0).ToList()).ToList();
+        Assert.Empty(
+            from voters in sets.Skip(1)
+            from learners in sets.Where(set => !set.Intersect(voters).Any())
+            from wanted in sets.Skip(1)
+            from caughtUp in sets
+            let change = MembershipPlan.Next(ConfState.OfVoters(voters) with { Learners = learners }, wanted, [], caughtUp.Contains)
+            where change is { EntersJoint: false, Steps: [var step] } && (step.Kind == ConfChangeKind.AddVoter || voters.Contains(step.Replica))
+                && learners.Exists(learner => learner != step.Replica)
+            select change);
+    }
+
     [Fact]
     public void LearnerThatLags_IsWaitedFor()
     {

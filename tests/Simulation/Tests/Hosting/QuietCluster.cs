@@ -57,6 +57,8 @@ internal sealed class QuietCluster : IDisposable
 
     public EventLoop Loop => _cluster.Loop;
 
+    public VirtualNetwork Network => _cluster.Network;
+
     public IReadOnlyList<Machine> Machines => _cluster.Machines;
 
     /// <summary>Leader of the channel, as far as a silo knows it.</summary>
