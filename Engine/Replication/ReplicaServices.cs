@@ -16,7 +16,6 @@ internal sealed record ReplicaServices(
     IReplicationObserver Observer)
 {
     private readonly long _started = Time.GetTimestamp();
-    private Task _lastTurn = Task.CompletedTask;
 
     /// <summary>Which formats may be written.</summary>
     public ClusterLevel Level { get; } = new(Store.KnownLevel, Store.Level);
@@ -36,6 +35,15 @@ internal sealed record ReplicaServices(
     /// <inheritdoc cref="ClusterRoom"/>
     public ClusterRoom Room { get; } = new(Liveness);
 
+    /// <summary>Searches for damage. They may take minutes, so nothing that a client waits for shares their turns.</summary>
+    public BlockingTurns Verifications { get; } = new(Scheduler, atOnce: 1);
+
+    /// <summary>Checks and syncs of fetched segments.</summary>
+    public BlockingTurns Imports { get; } = new(Scheduler, Math.Max(4, Environment.ProcessorCount));
+
+    /// <summary>Reads of long streams by their new leaders.</summary>
+    public BlockingTurns LeaderReads { get; } = new(Scheduler, Math.Max(4, Environment.ProcessorCount));
+
     /// <summary>Checkpoints that are wanted before they are due.</summary>
     public CheckpointRequests Checkpoints { get; } = new();
 
@@ -50,25 +58,6 @@ internal sealed record ReplicaServices(
 
     /// <summary>Whether this silo's wall clock agrees with the other silos' clocks, so that it may be used to judge the age of messages.</summary>
     public bool IsClockTrusted => Liveness.OwnClockAhead().Duration() <= Options.MaxClockDeviation;
-
-    /// <summary>Runs a long job after the earlier ones of this method. Thousands at once would take all threads from the workers. Any thread.</summary>
-    public void RunInTurn(Action job)
-    {
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var before = Interlocked.Exchange(ref _lastTurn, turn.Task);
-        Scheduler.RunLong(async () =>
-        {
-            await before;
-            try
-            {
-                job();
-            }
-            finally
-            {
-                turn.SetResult();
-            }
-        });
-    }
 }
 
 /// <summary>How many channels this silo leads. Any thread.</summary>

@@ -15,6 +15,9 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
+    /// <summary>A shorter stream is not worth a thread, and does not wait behind long ones.</summary>
+    private const ulong ManyMessages = 10_000;
+
     /// <summary>State of the stream when this silo ceased to lead it, or the group went to sleep; for as long as nothing was applied since.</summary>
     private StreamTail? _known;
 
@@ -86,10 +89,12 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
                         hasIds = true;
                     }
 
-                    log.ForgetDeleted();
-                    var read = StreamTail.ReadSubjects(
-                        stream, log, first, last, channel.Committed.Removed.Contains, (sequence, size) => log.CountDeleted(sequence, sequence, size));
-                    channel.Replica.Post(new WorkerAction(worker => OnStreamRead(worker, tail, read)));
+                    var read = last < first + ManyMessages ? Read() : await services.LeaderReads.RunAsync(() => channel.Tail == tail ? Read() : null);
+                    if (read is not null)
+                    {
+                        channel.Replica.Post(new WorkerAction(worker => OnStreamRead(worker, tail, read)));
+                    }
+
                     return;
                 }
                 catch (UnreadableException)
@@ -104,6 +109,13 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
                 }
             }
         });
+
+        StreamTail Read()
+        {
+            log.ForgetDeleted();
+            return StreamTail.ReadSubjects(
+                stream, log, first, last, channel.Committed.Removed.Contains, (sequence, size) => log.CountDeleted(sequence, sequence, size));
+        }
     }
 
     /// <summary>Makes the index of a segment, on the thread that does so for all channels; null after a fault.</summary>

@@ -101,12 +101,12 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         }
 
         _isVerifying = true;
-        services.RunInTurn(() =>
+        services.Scheduler.RunLong(async () =>
         {
             var isRead = false;
             try
             {
-                services.Store.Files?.Verify(replica.Group);
+                await services.Verifications.RunAsync(() => services.Store.Files?.Verify(replica.Group));
                 isRead = true;
             }
             catch (ObjectDisposedException)
@@ -166,7 +166,7 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         {
             _fetch = null;
             _isPreparing = true;
-            ImportPrepared.Begin(replica, services.Scheduler, _import!);
+            ImportPrepared.Begin(replica, services, _import!);
         }
     }
 

@@ -126,7 +126,7 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
         else if (_fetch.IsComplete)
         {
             _state = State.Preparing;
-            ImportPrepared.Begin(replica, services.Scheduler, _import!);
+            ImportPrepared.Begin(replica, services, _import!);
         }
     }
 
@@ -169,22 +169,23 @@ internal sealed class ImportPrepared(Replica replica, SegmentImport import, bool
     /// <summary>Always true: the content that was prepared is moved into place right after it.</summary>
     public override bool MayBlock => true;
 
-    public static void Begin(Replica replica, IReplicaScheduler scheduler, SegmentImport import) => scheduler.RunLong(() =>
+    /// <summary>A replica that retires while it waits for its turn has given up the import, and perhaps its files.</summary>
+    public static void Begin(Replica replica, ReplicaServices services, SegmentImport import) => services.Scheduler.RunLong(async () =>
+        replica.Post(new ImportPrepared(replica, import, await services.Imports.RunAsync(() => !replica.IsRetired && TryPrepare(import)))));
+
+    protected override void Run() => Replica.OnPrepared(this);
+
+    private static bool TryPrepare(SegmentImport import)
     {
-        var isSound = true;
         try
         {
             import.Prepare();
+            return true;
         }
         catch (Exception exception) when (exception is StorageCorruptException or IOException)
         {
             // The data are damaged or unreadable. A failed write would have stopped the process.
-            isSound = false;
+            return false;
         }
-
-        replica.Post(new ImportPrepared(replica, import, isSound));
-        return Task.CompletedTask;
-    });
-
-    protected override void Run() => Replica.OnPrepared(this);
+    }
 }

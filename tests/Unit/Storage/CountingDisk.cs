@@ -15,6 +15,9 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
     /// <summary>Called before each sync of the whole disk, on its thread.</summary>
     public Action? SyncingAll { get; init; }
 
+    /// <summary>Called before each read of a file, and before one is opened to be read past the cache.</summary>
+    public Action? Reading { get; init; }
+
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -29,7 +32,11 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
         return new CountingFile(disk.Open(path, create), this);
     }
 
-    public IDiskFile OpenUncached(string path) => disk.OpenUncached(path);
+    public IDiskFile OpenUncached(string path)
+    {
+        Reading?.Invoke();
+        return disk.OpenUncached(path);
+    }
 
     public bool Exists(string path)
     {
@@ -78,7 +85,11 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
     {
         public long Length => file.Length;
 
-        public int Read(Span<byte> buffer, long offset) => file.Read(buffer, offset);
+        public int Read(Span<byte> buffer, long offset)
+        {
+            disk.Reading?.Invoke();
+            return file.Read(buffer, offset);
+        }
 
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
