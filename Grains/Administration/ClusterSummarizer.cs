@@ -60,6 +60,8 @@ internal sealed class ClusterSummarizer
             Leaving = entry.IsLeaving,
             Level = _known.LevelOf(silo),
             Leaders = _leaders.Values.Count(leader => leader.Group != GroupId.Metadata.Value && new ReplicaId(leader.Replica).Silo == silo),
+            MovableLeaders = _known.Metadata.Channels.Values.Count(placement =>
+                LeaderOf(placement.Group.Value)?.Silo == silo && placement.Replicas.Any(replica => new ReplicaId(replica).Silo != silo)),
             OnlyReplicas = CountOnlyReplicas(_known, silo),
             Replicas = _known.Metadata.Channels.Values.Count(placement => placement.On(silo) is not null),
         };

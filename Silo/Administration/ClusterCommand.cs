@@ -118,7 +118,7 @@ internal sealed class ClusterCommand(AdminConsole console)
         var exitCode = await console.ActAsync(parse, action, new ActionRequest { NodeId = node }, cancellation);
         return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
             ? exitCode
-            : await WaitAsync(parse, node ?? "", isDone, cancellation);
+            : await WaitAsync(parse, node ?? "", isRemoval: false, isDone, cancellation);
     }
 
     /// <summary>Notes the node's number first, since a new server may be waiting to take its name as soon as it is gone.</summary>
@@ -147,27 +147,29 @@ internal sealed class ClusterCommand(AdminConsole console)
             AdminTables.Action);
         return exitCode != AdminExitCode.Done
             ? exitCode
-            : await WaitAsync(parse, node, (cluster, name) => AdminWait.IsRemoved(cluster, name, number), cancellation);
+            : await WaitAsync(parse, node, isRemoval: true, (cluster, name) => AdminWait.IsRemoved(cluster, name, number), cancellation);
     }
 
     /// <summary>Polls until the action is done. A removed server stops, and so no longer answers.</summary>
-    private async Task<int> WaitAsync(ParseResult parse, string node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
+    private async Task<int> WaitAsync(ParseResult parse, string node, bool isRemoval, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
         using var client = console.Connect(parse);
         var start = client.Time.GetTimestamp();
-        var isOwn = false;
+        var isEnding = false;
         while (client.Time.GetElapsedTime(start).TotalSeconds < parse.GetValue(_timeout))
         {
             try
             {
                 var answer = await client.AskAsync(Operations.ShowCluster, new ClusterQuery(), cancellation);
-                isOwn = answer.IsSuccess && answer.Content.GetProperty("node_id").ValueEquals(node);
-                if (answer.IsSuccess && isDone(answer.Content, node))
+                isEnding = isRemoval && answer.IsSuccess && answer.Content.GetProperty("node_id").ValueEquals(node);
+
+                // The page of a server that is in no cluster yet lists nothing.
+                if (answer.IsSuccess && (isEnding || answer.Content.GetProperty("formed").GetBoolean()) && isDone(answer.Content, node))
                 {
                     return AdminExitCode.Done;
                 }
             }
-            catch (HttpRequestException) when (isOwn)
+            catch (HttpRequestException) when (isEnding)
             {
                 await console.Errors.WriteLineAsync($"{node} does not answer any more. Check the result on another node.");
                 return AdminExitCode.Done;

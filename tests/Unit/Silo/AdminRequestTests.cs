@@ -39,7 +39,7 @@ public sealed class AdminRequestTests
     public async Task RemovalOfAServer_AsksAtATerminalIfSomethingIsLost(string line, string? typed, bool loses, int exitCode, string runs)
     {
         _answer = loses ? Done.Replace("[]", """["c has the only copy of stream S."]""", StringComparison.Ordinal) : Done;
-        Assert.Equal(exitCode, (await RunAsync(line, """{"node_id": "a", "silos": []}""", typed)).ExitCode);
+        Assert.Equal(exitCode, (await RunAsync(line, """{"node_id": "a", "formed": true, "silos": []}""", typed)).ExitCode);
         Assert.Equal(runs, string.Join(' ', _posted.Select(static body => (bool?)body["dry_run"] == true ? "dry" : "real")));
     }
 
@@ -76,14 +76,42 @@ public sealed class AdminRequestTests
     [InlineData(HttpRequestError.ResponseEnded, 0)]
     public async Task LocalServer_IsAskedAtItsClientPortOnlyIfNothingWasSent(HttpRequestError error, int requests)
     {
-        var (closed, open) = (new Handler(_ => throw new HttpRequestException(error)), new Handler(request => AnswerAsync(request, page: "{}")));
+        var (closed, open) = (new Handler(_ => throw new HttpRequestException(error)), new Handler(request => AnswerAsync(request, static () => "{}")));
         var address = new Uri("http://127.0.0.1:1");
         using var local = new LocalConnection(new MonitoringPortConnection(address, closed), () => new MonitoringPortConnection(address, open));
         var failure = await Record.ExceptionAsync(() => local.SendAsync(Operations.DeleteStream, "{}", TestContext.Current.CancellationToken));
         Assert.Equal((requests, requests == 0), (_posted.Count, failure is HttpRequestException));
     }
 
-    private async Task<(int ExitCode, string Text)> RunAsync(string line, string page, string? typed = null)
+    /// <summary>The server answers that it is busy, then with a page that proves nothing, or not at all, and then that it is done.</summary>
+    [Theory]
+    [InlineData("drain a", """{"silos": [{"node_id": "a", "leaders": 1, "movable_leaders": 1, "only_replicas": 1, "metadata_leader": false}]}""")]
+    [InlineData("drain a", """{"node_id": "b", "unanswered": ["a"], "silos": [{"node_id": "a", "leaders": 0, "metadata_leader": false}]}""")]
+    [InlineData("drain a", """{"formed": false}""")]
+    [InlineData("drain a", null)]
+    [InlineData("add a", null)]
+    [InlineData("balance", """{"formed": false}""")]
+    [InlineData("remove a", """{"node_id": "b", "formed": false}""")]
+    public async Task ChangeOfTheCluster_IsAwaitedUntilItIsSeenToBeDone(string line, string? doubtful)
+    {
+        const string Busy = """{"silos": [{"node_id": "a", "number": 1, "leaders": 1, "metadata_leader": true}], "groups": {"moving": 1}}""";
+        var pages = new Queue<string?>([Busy, doubtful, "{}"]);
+        var (exitCode, _) = await RunAsync($"cluster {line}", () =>
+        {
+            var page = JsonNode.Parse("""{"node_id": "a", "formed": true, "silos": [], "unanswered": [], "groups": {"moving": 0}}""")!;
+            foreach (var (name, value) in JsonNode.Parse(pages.Dequeue() ?? throw new HttpRequestException())!.AsObject())
+            {
+                page[name] = value!.DeepClone();
+            }
+
+            return page.ToJsonString();
+        });
+        Assert.Equal((0, 0), (exitCode, pages.Count));
+    }
+
+    private Task<(int ExitCode, string Text)> RunAsync(string line, string page, string? typed = null) => RunAsync(line, () => page, typed);
+
+    private async Task<(int ExitCode, string Text)> RunAsync(string line, Func<string> page, string? typed = null)
     {
         using var output = new StringWriter();
         var outside = CommandEnvironment.OfProcess() with
@@ -94,11 +122,11 @@ public sealed class AdminRequestTests
         return (await AdminCommand.RunAsync([.. line.Split(' '), "-s", "http://127.0.0.1:1"], output, output, outside), output.ToString());
     }
 
-    private async Task<string> AnswerAsync(HttpRequestMessage request, string page)
+    private async Task<string> AnswerAsync(HttpRequestMessage request, Func<string> page)
     {
         if (request.Content is null)
         {
-            return page;
+            return page();
         }
 
         _posted.Add(JsonNode.Parse(await request.Content.ReadAsStringAsync(TestContext.Current.CancellationToken))!);

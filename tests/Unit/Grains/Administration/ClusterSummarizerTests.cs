@@ -21,6 +21,17 @@ public sealed class ClusterSummarizerTests
         Assert.All(orders.Replicas, replica => Assert.Equal((ReplicaState.Ok, 0UL, true), (replica.State, replica.Lag, replica.Voter)));
     }
 
+    [Theory]
+    [InlineData(ReplicaRole.Leader, 2)]
+    [InlineData(ReplicaRole.Follower, 1)]
+    public void OnlyReplica_LedOrIdle_DoesNotChangeWhatADrainWaitsFor(ReplicaRole role, int leaders)
+    {
+        var cluster = new TestCluster(3).With("first", replicas: 1).With("second", replicas: 1).With("orders");
+        cluster.Leader("second") = cluster.Leader("second") with { Role = role };
+        var silo = Describe(cluster).Silos[1];
+        Assert.Equal((leaders, 1, 1), (silo.Leaders, silo.OnlyReplicas, silo.MovableLeaders));
+    }
+
     [Fact]
     public void DeadSilo_LeavesItsGroupsUnderReplicatedAndWithQuorum()
     {
