@@ -16,9 +16,12 @@ internal sealed class BlockSurvey
     private readonly long _maxMessages;
     private readonly long _maxBytes;
     private readonly long _maxPerSubject;
+    private readonly ulong _loggedTo;
+    private readonly bool _discardsNew;
     private readonly bool _refusesPerSubject;
     private readonly bool _hasRollups;
     private readonly bool _isMirror;
+    private readonly bool _isRemovedByAcks;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rolledUp = new(StringComparer.Ordinal);
     private bool _isAllRolledUp;
@@ -36,6 +39,8 @@ internal sealed class BlockSurvey
         (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges.ConvertAll(static purge => purge.Copy()) ?? [], cutBatchAt);
         (_refusesPerSubject, _hasRollups) = (config.Flag("discard_new_per_subject"), config.Flag("allow_rollup_hdrs"));
         (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
+        (_discardsNew, _loggedTo) = (config.Text("discard") == "new", changes?.LastSequence ?? 0);
+        _isRemovedByAcks = config.Text("retention") is "workqueue" or "interest";
         _isMirror = config.TryGetProperty("mirror", out var mirror) && mirror.ValueKind == JsonValueKind.Object;
         changes?.Deleted.ForEach(deleted.Add);
     }
@@ -58,12 +63,19 @@ internal sealed class BlockSurvey
     /// <summary>The last sequence in the files. Later messages are of a Raft log, and nats-server may not have acted on them yet.</summary>
     public required ulong StoredTo { get; init; }
 
-    /// <summary>Whether rollups are passed over. nats-server 2.9 notes all deletions beside its blocks, and its rollups may have left older messages.</summary>
-    public bool IgnoresRollups { get; init; }
+    /// <summary>Whether the files are of nats-server 2.9. It notes all deletions beside its blocks, and its rollups may have left older messages.</summary>
+    public bool HasBlockIndexes { get; init; }
 
     public long Count { get; private set; }
 
     public long Bytes { get; private set; }
+
+    /// <summary>
+    /// Whether the limits of the whole stream remove messages. With <c>discard: new</c> they do not, even if they were lowered. Messages that only a log has
+    /// still take the room of expired and consumed ones; its replay has made sure that they push out no others, except in a mirror. nats-server 2.9
+    /// does remove them, which is not followed where acknowledged jobs that a kill has brought back would push out a waiting one.
+    /// </summary>
+    private bool DropsOldest => !_discardsNew || (_loggedTo > StoredTo && !_isMirror) || (HasBlockIndexes && !_isRemovedByAcks);
 
     /// <param name="block">The block before the one that was taken last.</param>
     /// <param name="first">Its records before this sequence are deleted.</param>
@@ -127,7 +139,7 @@ internal sealed class BlockSurvey
     /// </summary>
     private bool IsRolledUp(in BlockRecord record)
     {
-        if (!_hasRollups || IgnoresRollups || _isAllRolledUp)
+        if (!_hasRollups || HasBlockIndexes || _isAllRolledUp)
         {
             return _isAllRolledUp;
         }
@@ -170,7 +182,7 @@ internal sealed class BlockSurvey
             return true;
         }
 
-        _isFull = _isFull || (_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes);
+        _isFull = _isFull || (DropsOldest && ((_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes)));
         if (_isFull)
         {
             PushedOut?.Invoke(record);

@@ -194,7 +194,7 @@ public sealed class StreamMessages
         var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0)
         {
             StoredTo = LastSequence,
-            IgnoresRollups = _hasBlockIndexes,
+            HasBlockIndexes = _hasBlockIndexes,
             IsRemoved = isRemoved,
         };
         if (changes is not null)
@@ -250,7 +250,7 @@ public sealed class StreamMessages
             },
             IsRemoved = isRemoved,
             StoredTo = LastSequence,
-            IgnoresRollups = _hasBlockIndexes,
+            HasBlockIndexes = _hasBlockIndexes,
         });
         return (weight, sequence => !kept.Contains(sequence) && (sequence < _index.FirstSequence || deleted.Contains(sequence) || seen.Contains(sequence)));
     }

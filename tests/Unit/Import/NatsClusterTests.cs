@@ -353,6 +353,8 @@ public sealed class NatsClusterTests
     [InlineData(""" "max_msgs":3 """, true, 1, 2)]
     [InlineData(""" "max_msgs":2,"metadata":{"_nats.req.level":"2"} """, true, 1, 2)]
     [InlineData(""" "max_msgs":4 """, false, 1, 2, 3, 4)]
+    [InlineData(""" "max_msgs":1 """, false, 1, 2)]
+    [InlineData(""" "max_msgs":2,"mirror":{"name":"A"} """, false, 1, 2, 3, 4)]
     [InlineData(""" "max_msgs":2,"max_msgs_per_subject":2 """, false, 3, 4)]
     [InlineData(""" "max_msgs":2,"max_age":2 """, false, 3, 4)]
     public void MessagesOfTheLog_PushNoneOutOfAStreamThatDiscardsNewOnes(string limits, bool isInDoubt, params int[] left)

@@ -45,6 +45,20 @@ public sealed class NatsDirectoryTests
         new NatsFiles().WithStream(""","allow_rollup_hdrs":true""" + settings)
             .With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3, header: $"Nats-Rollup: all{source}"), .. Stored(1, 2 | Tombstone)]).ReadSequences());
 
+    /// <summary>Such a stream is over its limit once that is lowered, or once a kill has brought removed messages back.</summary>
+    [Theory]
+    [InlineData(""","max_msgs":1""")]
+    [InlineData(""","max_bytes":40""")]
+    public void WithoutIndex_StreamThatDiscardsNewMessagesKeepsItsOldOnes(string limit) =>
+        Assert.Equal([1, 2, 3], new NatsFiles().WithStream(""","discard":"new" """ + limit).With("msgs/1.blk", BlockOf(1, 1, 2, 3)).ReadSequences());
+
+    /// <summary>nats-server 2.9 was killed before it noted the acks of the newer jobs.</summary>
+    [Fact]
+    public void JobsThatComeBack_PushNoneOutOfAWorkQueueThatDiscardsNewOnes() => Assert.Equal(
+        [1, 2, 3],
+        new NatsFiles().WithStream(""","discard":"new","retention":"workqueue","max_msgs":2""").With("msgs/1.blk", BlockOf(1, 1, 2, 3))
+            .With("msgs/1.idx", [22, 1, .. Numbers(1, 0, 1, 0, 1, 0, 0), .. new byte[8]]).ReadSequences());
+
     [Fact]
     public void OutdatedIndex_StillSaysWhatIsDeleted() =>
         Assert.Equal([3, 4, 5], new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (3, 3)).With("msgs/2.blk", BlockOf(2, 4, 5))
