@@ -108,7 +108,7 @@ internal sealed class BlockSurvey
                 // A rollup holds even if its own message is gone.
                 _ = IsRolledUp(record);
             }
-            else if (IsOfCutBatch(record) || (IsRolledUp(record) | IsPurged(record)) || IsOverLimit(record) || IsRemoved?.Invoke(record.Sequence) == true)
+            else if (IsOfCutBatch(record) || IsRolledUp(record) || IsPurged(record) || IsOverLimit(record) || IsRemoved?.Invoke(record.Sequence) == true)
             {
                 _deleted.Add(record.Sequence);
             }
@@ -159,12 +159,13 @@ internal sealed class BlockSurvey
         return Ascii.EqualsIgnoreCase(rollup, "sub"u8) ? !subjects.Add(text) : subjects.Contains(text);
     }
 
+    /// <summary>Asks the purges in the order of the log, since one does not count among those that it keeps what an earlier one has removed.</summary>
     private bool IsPurged(in BlockRecord record)
     {
         var isPurged = false;
         foreach (var purge in _purges)
         {
-            isPurged |= purge.Removes(record);
+            isPurged = isPurged || purge.Removes(record);
         }
 
         return isPurged;

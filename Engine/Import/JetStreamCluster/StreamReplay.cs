@@ -254,8 +254,19 @@ internal sealed class StreamReplay(
     {
         var (request, next) = (purge.Field("request"), (ulong)purge.Number("last_seq") + 1);
         var before = request.Number("seq") > 0 ? Math.Min((ulong)request.Number("seq"), next) : next;
-        _changes.Purges.Add(new Purge(before, Encoding.UTF8.GetBytes(request.Text("filter")), request.Number("keep")));
+        var keep = request.Field("keep") is { ValueKind: JsonValueKind.Number } given && given.TryGetUInt64(out var count) ? long.CreateSaturating(count) : 0;
+        if (keep == 0 || CanCount(request.Text("filter")))
+        {
+            _changes.Purges.Add(new Purge(before, Encoding.UTF8.GetBytes(request.Text("filter")), keep));
+        }
     }
+
+    /// <summary>
+    /// Whether the blocks show which messages a purge has kept. A newer one that was gone without a trace would be counted in the place of an older one.
+    /// Where they do not, only the files say what the purge has removed, as at a restart of nats-server.
+    /// </summary>
+    private bool CanCount(string filter) => !IsRemovedByAcks && !stream.HasChangedLimits && !Config.Flag("allow_msg_ttl")
+        && (Config.Number("max_msgs_per_subject") == 0 || (filter.Length > 0 && !filter.AsSpan().ContainsAny('*', '>')));
 
     /// <summary>Goes on after sequences that the log knows of, and whose messages no file has. A stream may begin at any sequence.</summary>
     private void PassTo(ulong last)

@@ -4,9 +4,11 @@ using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Hosting.Takeover;
 using Bayou.Import;
+using Bayou.Import.Blocks;
 using Bayou.Import.JetStream;
 using Bayou.Import.JetStreamCluster;
 using Bayou.Unit.Silo;
+using CsCheck;
 using Xunit;
 using static Bayou.Unit.Import.NatsFiles;
 
@@ -188,6 +190,70 @@ public sealed class NatsClusterTests
             "n1", stored: [1, 2], Message(1), Message(2), Entry(Operation.Purge, """{"last_seq":2,"request":{"filter":"*","keep":1}}"""),
             Message(3, "b"), Message(4, "b", "Nats-Rollup: sub"), OfBatch(1, Message(5)), OfBatch(2, Message(6), isLast: true), OfBatch(1, Message(7)));
         Assert.Equal([2, 4, 5, 6], SequencesOf(Read(server).Single(), _damage.Add));
+    }
+
+    /// <summary>
+    /// A model of a server that is killed before its first index. Its files have only the first steps, and no tombstones for what a limit has dropped.
+    /// </summary>
+    [Fact]
+    public void AnyHistory_LosesNoMessageToTheReplayOfItsLog() =>
+        Gen.Select(Gen.Int[0, 2], Gen.Int[0, 30], Gen.Select(Gen.Int[0, 9], Gen.Char["abc"], Gen.Int[0, 3]).Array[1, 20]).ForAll(
+            history =>
+            {
+                var (perSubject, applied, steps) = history;
+                var (held, log, block, last) = (new SortedDictionary<ulong, string>(), new List<byte[]>(), new List<byte>(), 0UL);
+                foreach (var (kind, letter, number) in steps)
+                {
+                    var subject = letter.ToString();
+                    if (kind < 6)
+                    {
+                        var header = kind == 0 ? "Nats-Rollup: sub" : "";
+                        held[++last] = subject;
+                        log.Add(Message((long)last, subject, header));
+                        block.AddRange(log.Count <= applied ? Stored(1, last, subject, header) : []);
+                        Drop(perSubject > 0 ? Oldest(subject, perSubject) : [], isTraced: false);
+                        Drop(kind == 0 ? Oldest(subject, keep: 1) : [], isTraced: true);
+                    }
+                    else if (kind == 6)
+                    {
+                        var sequence = held.Keys.SkipLast(number).LastOrDefault();
+                        log.Add(Entry(Operation.DeleteMessage, $$"""{"seq":{{sequence}} }"""));
+                        Drop([sequence], isTraced: true);
+                    }
+                    else
+                    {
+                        var filter = kind == 7 ? subject : "*";
+                        log.Add(Entry(Operation.Purge, $$"""{"last_seq":{{last}},"request":{"filter":"{{filter}}","keep":{{number}} } }"""));
+                        Drop(Oldest(filter, number), isTraced: true);
+                    }
+                }
+
+                var server = Server("n1", stored: [], [.. log]).With("msgs/1.blk", [.. block]);
+                Assign(server, $""" "allow_rollup_hdrs":true,"max_msgs_per_subject":{perSubject} """);
+                Assert.Empty(held.Keys.Except(SequencesOf(Read(server).Single(), static _ => { })));
+
+                ulong[] Oldest(string filter, int keep) => [.. held.Keys.Where(sequence => filter == "*" || held[sequence] == filter).SkipLast(keep)];
+
+                void Drop(ulong[] sequences, bool isTraced)
+                {
+                    foreach (var sequence in sequences.Where(held.Remove))
+                    {
+                        block.AddRange(isTraced && log.Count <= applied ? Stored(1, sequence | BlockRecord.TombstoneFlag) : []);
+                    }
+                }
+            },
+            PropertyCases.Count);
+
+    /// <summary>An ack may have removed message 2 before the purge, without a trace in these files.</summary>
+    [Theory]
+    [InlineData(""" "retention":"workqueue" """, 1, 1, 2)]
+    [InlineData(""" "retention":"limits" """, ulong.MaxValue, 1, 2)]
+    [InlineData(""" "max_msgs_per_subject":2 """, 1, 2)]
+    public void PurgeThatKeepsSome_RemovesOnlyWhatItCertainlyDid(string settings, ulong keep, params int[] left)
+    {
+        var server = Server("n1", stored: [1, 2], Entry(Operation.Purge, $$"""{"last_seq":2,"request":{"filter":"a","keep":{{keep}} } }"""));
+        Assign(server, settings);
+        Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(Read(server).Single(), _damage.Add));
     }
 
     [Fact]
@@ -475,13 +541,16 @@ public sealed class NatsClusterTests
         return server;
     }
 
+    private static void Assign(NatsFiles server, string settings) =>
+        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S",{{settings}}} }"""));
+
     private static void Remove(NatsFiles server, params string[] files) =>
         Assert.All(files, file => Assert.True(server.Files.Remove($"{NatsFiles.Stream}/msgs/{file}")));
 
     private static NatsFiles InBlocks(string name, int indexed, string settings = """ "retention":"limits" """)
     {
         var server = Server(name, stored: [1], Message(4)).With("msgs/2.blk", BlockOf(2, 2)).With("msgs/3.blk", BlockOf(3, 3));
-        Log(server, "_meta_", term: 1, Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S",{{settings}}} }"""));
+        Assign(server, settings);
         return server.With("msgs/4.blk", BlockOf(4, 4)).WithIndex(4, [.. Enumerable.Range(1, indexed).Select(static block => ((ulong)block, (ulong)block))]);
     }
 
