@@ -63,6 +63,9 @@ public sealed class StreamMessages
     /// </summary>
     public IReadOnlyList<(ulong First, ulong Last)> Vanished => _vanished;
 
+    /// <summary>The time that the files have for the last sequence itself; 0 if it was erased with its message.</summary>
+    internal long TimeOfLastSequence { get; private set; }
+
     /// <summary>Whether records may have been written since the index.</summary>
     private bool HasNewerWrites => _index.End is { } end ? !_isIndexCurrent && _blocks.Exists(block => block.Number >= end.Block) : !_hasBlockIndexes;
 
@@ -316,11 +319,17 @@ public sealed class StreamMessages
         if (_isIndexCurrent || _index.LastSequence > LastSequence)
         {
             (LastSequence, LastTimestamp) = (Math.Max(LastSequence, _index.LastSequence), _index.LastTimestamp);
+            TimeOfLastSequence = LastTimestamp;
         }
     }
 
     private void Raise(ulong sequence, long timestamp)
     {
+        if (sequence > LastSequence || (sequence == LastSequence && TimeOfLastSequence == 0))
+        {
+            TimeOfLastSequence = timestamp;
+        }
+
         if (sequence > LastSequence)
         {
             (LastSequence, LastTimestamp) = (sequence, timestamp == 0 ? LastTimestamp : timestamp);

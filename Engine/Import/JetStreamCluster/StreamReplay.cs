@@ -41,6 +41,12 @@ internal sealed class StreamReplay(
     /// <summary>No message of the entries so far has a higher sequence.</summary>
     private ulong _reached;
 
+    /// <summary>The refused messages before the last one in the files; null if the log does not show that one.</summary>
+    private ulong? _aligned;
+
+    /// <summary>Whether refusals may be missing from the count, so that a message that seems new may be in the files already.</summary>
+    private bool _mayLackRefusals;
+
     private JsonElement Config => stream.Assignment.Description.Config;
 
     /// <summary>
@@ -97,16 +103,18 @@ internal sealed class StreamReplay(
 
     private void ReadLog()
     {
-        var (end, aligned) = (0UL, Align());
+        var end = 0UL;
+        _aligned = Align();
         foreach (var entry in log.Read(report))
         {
             if (entry.IsSnapshot)
             {
                 (end, _refused) = ReadSnapshot(entry.Data);
+                _mayLackRefusals = false;
                 continue;
             }
 
-            _refused = Math.Max(_refused, aligned);
+            _refused = Math.Max(_refused, _aligned ?? 0);
             switch (entry.Operation)
             {
                 case Operation.Message or Operation.CompressedMessage:
@@ -158,8 +166,8 @@ internal sealed class StreamReplay(
         return (reader.ReadNumber(), reader.ReadNumber());
     }
 
-    /// <summary>Counts the refused messages up to the last one in the files, which its time shows in the log; 0 if the log does not have it.</summary>
-    private ulong Align()
+    /// <summary>Counts the refused messages up to the last one in the files, which its time shows in the log; null if the log does not have it.</summary>
+    private ulong? Align()
     {
         ulong? refused = null;
         foreach (var entry in log.Read(report).Where(static entry => !entry.IsSnapshot))
@@ -170,13 +178,13 @@ internal sealed class StreamReplay(
                 Operation.BatchMessage or Operation.BatchCommit => LoggedMessage.ReadOfBatch(entry.Body).Message,
                 _ => null,
             };
-            if (message is { Timestamp: not 0 } && message.Timestamp == files.LastTimestamp && message.Number >= files.LastSequence)
+            if (message is { Timestamp: not 0 } && message.Timestamp == files.TimeOfLastSequence && message.Number >= files.LastSequence)
             {
                 refused ??= message.Number - files.LastSequence;
             }
         }
 
-        return refused ?? 0;
+        return refused;
     }
 
     private void AddToBatch(LogEntry entry)
@@ -203,10 +211,11 @@ internal sealed class StreamReplay(
         _reached = Math.Max(_reached, message.Number);
         if (message.IsControl || message.Number <= _refused || message.Number - _refused <= _changes.LastSequence)
         {
+            _mayLackRefusals |= _aligned is null && message is { IsControl: false, IsJudged: false } && !IsSureToBeStored(message);
             return;
         }
 
-        if (!IsSureToBeStored(message))
+        if (!IsSureToBeStored(message) || (_mayLackRefusals && !message.IsJudged))
         {
             // Versions that judge so late write their files before they answer. So only a server that is left out can have stored it.
             if (!hasAllReplicas)

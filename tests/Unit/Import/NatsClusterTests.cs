@@ -272,6 +272,27 @@ public sealed class NatsClusterTests
         Assert.Contains("may have been refused", Assert.Single(_damage).Reason, StringComparison.Ordinal);
     }
 
+    /// <summary>The second entry was refused. The last one was erased, which leaves no time, or had no interest, which leaves another than the log's.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(99)]
+    public void FilesThatEndWithoutAMessage_GetNoEntryOfTheLogTwice(long time)
+    {
+        byte[][] log = [Message(1)[..^1], Message(2, header: "Nats-Msg-Id: x", time: 77)[..^1], Message(3, time: 2)[..^1], Message(4, time: 3)[..^1]];
+        var stream = Read(Server("n1", stored: [], log).With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Erased(3, time)]), Server("n2", stored: [1])).Single();
+        Assert.Equal([1, 2], SequencesOf(stream, _damage.Add));
+        Assert.Equal(3UL, stream.Messages!.LastSequence);
+        Assert.Empty(_damage);
+    }
+
+    [Fact]
+    public void TombstoneOfAnErasedLastMessage_ShowsWhereTheLogGoesOn()
+    {
+        var server = Server("n1", stored: [], Message(1), Message(2, time: 77), Message(3, time: 2), Message(4))
+            .With("msgs/1.blk", [.. Stored(1, 1), .. Erased(2, time: 0), .. Stored(1, 2 | BlockRecord.TombstoneFlag)]);
+        Assert.Equal([1, 3], SequencesOf(Read(server).Single(), _damage.Add));
+    }
+
     [Fact]
     public void MessagesThatNoServerHas_AreDamage()
     {
@@ -570,6 +591,13 @@ public sealed class NatsClusterTests
         Log(server, "CG", term: 1, Delivered(1, 1, 1), Delivered(2, 2, 1), [(byte)Operation.Acknowledged, 1, 1], Delivered(3, 2, 2), Delivered(4, 3, 1));
         server.Files["$SYS/_js_/SG/snapshots/snap.1.0"] = Sign("SG", [.. BitConverter.GetBytes(1L), .. new byte[12], 42, 1, .. Numbers(0, 0, 0, 0, 0, 0)]);
         return server.With("obs/c/meta.inf", "{}"u8.ToArray());
+    }
+
+    private static byte[] Erased(ulong sequence, long time)
+    {
+        using var record = new MemoryStream();
+        BlockRecord.Write(record, sequence | BlockRecord.ErasedFlag, time, [], [], [], BlockRecord.HashOf("S", 1));
+        return record.ToArray();
     }
 
     private static byte[] Delivered(ulong delivery, ulong sequence, ulong count) => [(byte)Operation.Delivered, .. Numbers(delivery, sequence, count, 0)];
