@@ -107,6 +107,12 @@ internal sealed class BlockSurvey
             {
                 // A rollup holds even if its own message is gone.
                 _ = IsRolledUp(record);
+
+                // So does the replacement of a subject's only message. But one in the files may have come and gone under a higher limit.
+                if (_maxPerSubject == 1 && record.Sequence > StoredTo)
+                {
+                    CountSubject(record.Subject);
+                }
             }
             else if (IsOfCutBatch(record) || IsRolledUp(record) || IsPurged(record) || IsOverLimit(record) || IsRemoved?.Invoke(record.Sequence) == true)
             {

@@ -175,6 +175,18 @@ public sealed class NatsClusterTests
         Assert.Equal([1, 3, 4], SequencesOf(Read(applied, lagging).Single(), _damage.Add));
     }
 
+    /// <summary>Files that have the newer value look the same if the limit was lowered after its deletion, and nats-server keeps the older one.</summary>
+    [Theory]
+    [InlineData(1, false, false)]
+    [InlineData(1, true, true)]
+    [InlineData(2, false, true)]
+    public void ValueBeforeADeletedOne_IsGoneIfTheLogReplacesIt(int history, bool isInFiles, bool isKept)
+    {
+        var server = Server("n1", stored: isInFiles ? [1, 2] : [1], Message(1), Message(2), Entry(Operation.DeleteMessage, """{"seq":2}"""));
+        Assign(server, $""" "max_msgs_per_subject":{history} """);
+        Assert.Equal(isKept ? [1] : [], SequencesOf(Read(server).Single(), _damage.Add));
+    }
+
     [Fact]
     public void LogOfALaterTerm_BeatsALongerOne()
     {
