@@ -104,6 +104,12 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
         var folder = consumers.Open(name);
         try
         {
+            // A cluster has the settings in the log of its metadata.
+            if (folder.Has(Description.File) && folder.LengthOf(Description.File) == 0 && folder.LengthOf(ProgressFile) > 0 && !IsOfCluster)
+            {
+                throw new InvalidDataException("it is empty");
+            }
+
             return Description.Read(folder, KeysOf(account), $"{stream}.{name}") is { } description
                 ? new NatsConsumer(name, description, ReadProgress(folder, description.Key))
                 : null;

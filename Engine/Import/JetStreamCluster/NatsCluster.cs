@@ -40,7 +40,10 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         }
         catch (InvalidDataException exception)
         {
-            throw new SourceException($"The list of the cluster's servers in {server.Name} cannot be read: {exception.Message}.", exception);
+            throw new SourceException(
+                $"The list of the cluster's servers in {server.Name} cannot be read: {exception.Message}. "
+                    + $"Copy {server.Groups!.Path}/{NatsDirectory.MetaGroup}/peers.idx from another server of the cluster.",
+                exception);
         }
     }
 

@@ -337,6 +337,14 @@ public sealed class NatsClusterTests
     }
 
     [Fact]
+    public void EmptyListOfServers_IsRefusedWithTheWayOut()
+    {
+        var server = Server("n1", stored: [1]);
+        server.Files["$SYS/_js_/_meta_/peers.idx"] = [];
+        Assert.Contains("Copy $SYS/_js_/_meta_/peers.idx", Assert.Throws<SourceException>(() => Read(server)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void EntryOfAnUnknownType_IsRefused()
     {
         var server = Server("n1", stored: [1]);

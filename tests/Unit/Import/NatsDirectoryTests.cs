@@ -211,6 +211,14 @@ public sealed class NatsDirectoryTests
     }
 
     [Fact]
+    public void ConsumerWithProgressWhoseSettingsAreEmpty_IsDamage()
+    {
+        var files = Stopped().With("obs/c/meta.inf", []).With("obs/c/o.dat", [22, 2]).With("obs/new/meta.inf", []).With("obs/deleted/o.dat", [22, 2]);
+        files.ReadSequences();
+        Assert.Equal("n1/$G/streams/S/obs/c/meta.inf", Assert.Single(files.Damage).File);
+    }
+
+    [Fact]
     public void UnknownFormats_AreRefusedByName()
     {
         Assert.Contains("version 5", Assert.Throws<SourceException>(Stopped().WithIndex(5, (1, 3), (4, 6)).ReadSequences).Message, StringComparison.Ordinal);
