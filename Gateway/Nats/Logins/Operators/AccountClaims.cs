@@ -27,7 +27,7 @@ internal sealed record AccountClaims : IClaims
     /// <summary>Permissions of users that have none of their own.</summary>
     public PermissionClaims DefaultPermissions { get; set; } = new();
 
-    public Dictionary<string, IReadOnlyList<DestinationClaims>> Mappings { get; set; } = [];
+    public Dictionary<string, IReadOnlyList<DestinationClaims>?> Mappings { get; set; } = [];
 
     public CalloutClaims Authorization { get; set; } = new();
 
@@ -57,15 +57,15 @@ internal sealed record AccountClaims : IClaims
 
         return
         [
-            .. Limits.TieredLimits.Where(static tier => tier.Value.AllowStorage)
-                .Select(static tier => (Replicas: ReplicasOf(tier.Key), Limits: tier.Value))
+            .. Limits.TieredLimits.Where(static tier => tier.Value is { AllowStorage: true })
+                .Select(static tier => (Replicas: ReplicasOf(tier.Key), Limits: tier.Value!))
                 .Where(static tier => tier.Replicas > 0)
                 .Select(static tier => tier.Limits.ToLimits(tier.Replicas)),
         ];
     }
 
     public IEnumerable<MappingOptions> ToMappings() => Mappings.Select(static one => new MappingOptions(
-        one.Key, [.. one.Value.Select(static to => new MappingDestination(to.Subject, to.Weight == 0 ? 100 : to.Weight, to.Cluster))]));
+        one.Key, [.. (one.Value ?? []).Select(static to => new MappingDestination(to.Subject, to.Weight == 0 ? 100 : to.Weight, to.Cluster))]));
 
     /// <summary>Converts a JWT limit, in which -1 means no limit. An omitted limit is 0, and allows nothing.</summary>
     public static int? LimitOf(long value) => value < 0 ? null : (int)Math.Min(value, int.MaxValue);
@@ -121,7 +121,7 @@ internal sealed record LimitClaims : StorageClaims
     public bool DisallowBearer { get; set; }
 
     /// <summary>Limits for streams by number of replicas, such as <c>R3</c>, used in place of the account-wide limits.</summary>
-    public IReadOnlyDictionary<string, StorageClaims> TieredLimits { get; set; } = new Dictionary<string, StorageClaims>();
+    public IReadOnlyDictionary<string, StorageClaims?> TieredLimits { get; set; } = new Dictionary<string, StorageClaims?>();
 }
 
 internal sealed record DestinationClaims

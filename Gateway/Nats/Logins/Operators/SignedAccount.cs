@@ -151,10 +151,24 @@ internal sealed class SignedAccount
             return $"invalid export \"{wrong.Subject}\"";
         }
 
+        if (ListDestinations(claims).Any(static text => text.AsSpan().ContainsAny(" \t\r\n")))
+        {
+            return "the destination of a mapping, a trace or a latency report has white space";
+        }
+
         return claims.DefaultPermissions.AreValid && claims.SigningKeys.All(static key => UserKey.TryParse(key.Key, PrefixByte.Account) is not null)
             ? AccountRules.CheckMappings(claims.ToMappings()).FirstOrDefault()
             : "its default permissions or signing keys are invalid";
     }
+
+    /// <summary>Subjects, or their tokens, that the server writes into lines of the protocol. A function is replaced before, and may have blanks.</summary>
+    private static IEnumerable<string?> ListDestinations(AccountClaims claims) =>
+    [
+        claims.Trace?.Dest,
+        .. claims.Exports.Select(static export => export.ServiceLatency?.Results),
+        .. claims.ToMappings().SelectMany(static mapping => mapping.Destinations).SelectMany(static one => one.Subject.Split('.'))
+            .Where(static token => token is not ['{', '{', _, .., '}', '}']),
+    ];
 
     private static bool IsAbove(int count, long limit) => limit >= 0 && count > limit;
 

@@ -55,6 +55,30 @@ public sealed class AccountAssemblyTests : IDisposable
     }
 
     [Fact]
+    public void MappingOrTierThatIsNull_CountsAsEmpty()
+    {
+        string[]? none = null;
+        var (accounts, _) = Build(_operator.SignAccount(new { mappings = new { a = none }, limits = new { tiered_limits = new { R1 = none } } }));
+        Assert.Empty(Assert.Single(accounts).Storage!);
+    }
+
+    /// <summary>On a route, the rest of the subject would be read as a message of another account.</summary>
+    [Theory]
+    [InlineData("a\t0\r\n\r\nRMSG\tOTHER\tb", false)]
+    [InlineData("a b", false)]
+    [InlineData("a.b", true)]
+    public void SubjectToWhichTheServerPublishes_MustBeOneWord(string subject, bool isValid)
+    {
+        object[] claims =
+        [
+            new { mappings = new { m = new[] { new { subject = "{{ random(2) }}." + subject } } } },
+            new { trace = new { dest = subject } },
+            new { exports = new[] { new { subject = "ask", type = "service", service_latency = new { sampling = 100, results = subject } } } },
+        ];
+        Assert.All(claims, one => Assert.Equal(isValid, Build(_operator.SignAccount(one)).Accounts.Count == 1));
+    }
+
+    [Fact]
     public void WhatTheExporterDoesNotAllow_IsLeftOut()
     {
         var (accounts, problems) = Build(
