@@ -21,6 +21,11 @@ public static class HeaderBlock
     /// <summary>Whether a block begins with a status, as in <c>NATS/1.0 404</c>, by which the server tells clients about their requests.</summary>
     public static bool HasStatus(ReadOnlySpan<byte> block) => block.StartsWith(Version[..^LineEnd.Length]) && !block.StartsWith(Version);
 
+    /// <summary>Whether that status is well formed: a blank and three digits.</summary>
+    public static bool HasStatusCode(ReadOnlySpan<byte> block) =>
+        block.Length >= "NATS/1.0 100".Length && block.StartsWith("NATS/1.0 "u8)
+        && !block["NATS/1.0 ".Length.."NATS/1.0 100".Length].ContainsAnyExceptInRange((byte)'0', (byte)'9');
+
     /// <summary>Copies a block without its status; empty if nothing else is in it.</summary>
     public static byte[] WithoutStatus(ReadOnlySpan<byte> block) =>
         LinesOf(block) is { IsEmpty: false } lines && lines[(lines.IndexOf(LineEnd) + LineEnd.Length)..] is { IsEmpty: false } rest

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Accounts;
 
@@ -79,10 +80,11 @@ public sealed record RequestInfo
         var text = new StringBuilder(Version + "\r\n");
         if (!message.Headers.IsEmpty)
         {
-            // Latin-1 keeps every byte.
-            var lines = Encoding.Latin1.GetString(message.Headers).Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
-            var kept = lines.Select(static (line, index) => !MayBeHeader(line) ? line : index == 0 ? Version : null).OfType<string>();
-            text.Clear().AppendJoin("\r\n", kept).Append("\r\n");
+            // Latin-1 keeps every byte. Readers stop at a wrong first line, a blank one or one without a colon, and would miss the header behind it.
+            var lines = Encoding.Latin1.GetString(HeaderBlock.LinesOf(message.Headers)).Split("\r\n");
+            var first = HeaderBlock.HasStatusCode(message.Headers) && lines[0].Length > 0 && !MayBeHeader(lines[0]) ? lines[0] : Version;
+            var kept = lines.Skip(1).Where(static line => line.Contains(':', StringComparison.Ordinal) && !MayBeHeader(line));
+            text.Clear().AppendJoin("\r\n", kept.Prepend(first).Select(HeaderBlock.Value).Where(static line => !MayBeHeader(line))).Append("\r\n");
         }
 
         text.Append(Header + ": ").Append(Encoding.Latin1.GetString(JsonSerializer.SerializeToUtf8Bytes(info, RequestInfoJson.Default.RequestInfo)));

@@ -165,7 +165,12 @@ public sealed class AccountTests : IDisposable
     [InlineData("NATS/1.0\r\nnats-request-info : {\"acc\":\"EAST\"}\r\n\r\n")]
     [InlineData("NATS/1.0\r\nA: b\nNats-Request-Info: {\"acc\":\"EAST\"}\r\n\r\n")]
     [InlineData("NATS/1.0\nNats-Request-Info: {\"acc\":\"EAST\"}\r\n\r\n")]
-    public void RequestThatTheServerSendsThroughAnImport_NamesTheImporter(string headers)
+    [InlineData("\r\n\r\n")]
+    [InlineData("junk\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nno colon\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nA: b\n\nC: d\r\n\r\n", "A: b  C: d\r\n")]
+    [InlineData("NATS/1.0\r\nA: b\r\n\r\nC: d\r\n\r\n", "A: b\r\n")]
+    public void RequestThatTheServerSendsThroughAnImport_NamesTheImporter(string headers, string kept = "")
     {
         _accounts.Apply(Sharing(new() { Account = "EAST", Subject = "price", IsService = true }, new ExportOptions { Subject = "price", IsService = true }));
         _east.Connection.Options = new() { Headers = true };
@@ -173,7 +178,7 @@ public sealed class AccountTests : IDisposable
         var publisher = _west.Connection.Account.Router.CreatePublisher();
         publisher.Publish(new PublishedMessage { Subject = "price"u8, Headers = Encoding.ASCII.GetBytes(headers) });
         publisher.Flush();
-        Assert.EndsWith("NATS/1.0\r\nNats-Request-Info: {\"acc\":\"WEST\"}\r\n\r\n\r\n", _east.Transport.Written, StringComparison.Ordinal);
+        Assert.EndsWith("NATS/1.0\r\n" + kept + "Nats-Request-Info: {\"acc\":\"WEST\"}\r\n\r\n\r\n", _east.Transport.Written, StringComparison.Ordinal);
     }
 
     [Theory]
