@@ -185,7 +185,7 @@ internal sealed partial class JetStreamApi
     /// <summary>Answers a request that is handled elsewhere; without a handler it gets no responders.</summary>
     public void Answer(in PublishedMessage message, (ApiOperation Operation, Func<Task<object>> Handle)? request)
     {
-        if (message.ReplyTo.IsEmpty)
+        if (message.ReplyTo.IsEmpty || !message.MayBeRequest)
         {
             return;
         }
@@ -250,13 +250,6 @@ internal sealed partial class JetStreamApi
     private SubjectPredicate RequestsUnder(string prefix) => subject => Streams.Account.TakeRequests(subject)
         && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)
             || ApiSubject.Parse(ApiSubject.Prefix + Encoding.UTF8.GetString(subject[prefix.Length..])) is not null);
-
-    /// <summary>
-    /// Whether a consumer has sent this: a stored message, a heartbeat or a question of flow control. Its client chose the subject, and no permission was
-    /// checked for that. So it is neither a request nor an ack.
-    /// </summary>
-    private static bool IsOfConsumer(in PublishedMessage message) =>
-        !message.StoredSubject.IsEmpty || message.ReplyTo.StartsWith("$JS.ACK."u8) || message.Headers.StartsWith("NATS/1.0 100"u8);
 
     private ApiCall CallOf(in PublishedMessage message, int prefixLength, int hops = 0)
     {
@@ -450,7 +443,7 @@ internal sealed partial class JetStreamApi
     {
         public void OnMessage(in PublishedMessage message)
         {
-            if (!message.ReplyTo.IsEmpty && !IsOfConsumer(message))
+            if (!message.ReplyTo.IsEmpty && message.MayBeRequest)
             {
                 var (call, replyTo) = (api.CallOf(message, prefixLength, hops), Encoding.UTF8.GetString(message.ReplyTo));
                 var (sender, isPull) = (api.ClientOf(message), call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal));
@@ -485,7 +478,7 @@ internal sealed partial class JetStreamApi
 
         public void OnMessage(in PublishedMessage message)
         {
-            if (!IsOfConsumer(message))
+            if (message.MayBeRequest)
             {
                 Take(message, wasHeld: false);
             }

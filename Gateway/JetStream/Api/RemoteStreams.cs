@@ -7,6 +7,7 @@ using Bayou.Gateway.JetStream.LiveMigration;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.JetStream.SuperClusters;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -74,8 +75,12 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
     private static ILookup<string, string?> ListDeliverSubjects(StreamSettings stream) => SettingsCodec.ConfigOf(stream).Origins
         .ToLookup(static origin => origin.ToSource().Key, static origin => origin.Consumer?.DeliverSubject, StringComparer.Ordinal);
 
-    private RemoteApi Connect(string account, string prefix) =>
-        new(new AccountConnection(() => (find(account).Router, find(account).Replies)), prefix, "$JSC.R", time);
+    private RemoteApi Connect(string account, string prefix)
+    {
+        var isOwn = prefix == CopyConsumerNames.OwnApi || prefix == $"$JS.{domain}.API" || find(account).Streams.Account.ImportsItselfAs(prefix);
+        var right = isOwn ? RequestRight.OwnAccount : RequestRight.OtherAccounts;
+        return new(new AccountConnection(() => (find(account).Router, find(account).Replies), right), prefix, "$JSC.R", time);
+    }
 
     private MovingStreams MovingTo(string account) => new(find(account).Streams, grains, time);
 }

@@ -8,7 +8,8 @@ namespace Bayou.Gateway.JetStream.ExternalOrigins;
 
 /// <summary>Lets this server act like a client of one of its accounts, which reaches what the account imports and what its leaves offer.</summary>
 /// <param name="router">The account's present router: an account may be deleted and created again.</param>
-internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPublishers Publishers)> router) : IRemoteConnection
+/// <param name="right">Whether the JetStream that it talks to is that of the account itself.</param>
+internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPublishers Publishers)> router, RequestRight right) : IRemoteConnection
 {
     public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler)
     {
@@ -23,6 +24,7 @@ internal sealed class AccountConnection(Func<(SubjectRouter Router, InternalPubl
         var publisher = publishers.Rent();
         var outcome = publisher.Publish(new PublishedMessage
         {
+            Right = right,
             Subject = target,
             ReplyTo = Encoding.UTF8.GetBytes(replyTo ?? ""),
             Headers = headers is [] ? [] : HeaderBlock.Rewrite([], string.Concat(headers.Select(static header => HeaderBlock.Line(header.Name, header.Value)))),

@@ -36,7 +36,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>A hub that takes other subjects may lack the stream for one for this long, as while it starts, before messages are set aside.</summary>
     private static readonly TimeSpan UnwantedTime = TimeSpan.FromMinutes(1);
 
-    private readonly AccountConnection _connection = new(() => (outbox.Api.Router, outbox.Api.Replies));
+    private readonly AccountConnection _connection = new(() => (outbox.Api.Router, outbox.Api.Replies), RequestRight.None);
     private readonly HubAcks _acks = new(time);
     private readonly OutboxQueue _queue = new(outbox, time);
     private readonly RefusedMessages _refused = new(time);

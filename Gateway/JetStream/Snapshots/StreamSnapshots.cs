@@ -4,6 +4,7 @@ using System.Text;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
@@ -90,6 +91,7 @@ internal sealed class StreamSnapshots(
 
         var request = ApiJson.Read<SnapshotRequest>(body.Span);
         return !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
+            || Encoding.UTF8.GetByteCount(request.DeliverSubject) > SizeRules.MaxSubjectBytes
             ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
             : (request, stream, null);
     }

@@ -46,6 +46,10 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Whether a request is for this account's streams: the account may use the JetStream of another account or of a leaf instead.</summary>
     public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject) && !account.UsesJetStreamOfLeaf;
 
+    /// <summary>Whether the account imports services of its own under a prefix.</summary>
+    public bool ImportsItselfAs(string prefix) => account.Options?.Imports
+        .Any(import => import.IsService && import.Account == account.Name && import.To.StartsWith(prefix + ".", StringComparison.Ordinal)) == true;
+
     /// <inheritdoc cref="StreamCatalog.ServerCount"/>
     public int ServerCount => catalog.ServerCount;
 

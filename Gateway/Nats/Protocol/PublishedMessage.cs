@@ -18,6 +18,22 @@ public readonly ref struct PublishedMessage
     /// <summary>Whether it came from an account that does not share the details of its clients with this one.</summary>
     internal bool IsAnonymous { get; init; }
 
+    /// <summary>Counts only for a message without a <see cref="Publisher"/>.</summary>
+    public RequestRight Right { get; init; }
+
+    /// <summary>
+    /// Whether this server has sent it, and does not mean it as a request in this account. A client may have chosen its subject, as that of a reply, a
+    /// consumer, a snapshot or a republish, and no permission was checked for that.
+    /// </summary>
+    public bool IsOwnOutput => Publisher is null && Right != RequestRight.OwnAccount && !(Right == RequestRight.OtherAccounts && IsImported);
+
+    /// <summary>
+    /// Whether the server's services may take it as a request or an ack. Another server does not say what is its own output, so its deliveries, statuses and
+    /// chunks of snapshots are known by their form.
+    /// </summary>
+    public bool MayBeRequest => !IsOwnOutput && StoredSubject.IsEmpty
+        && (ReplyTo.IsEmpty || !(ReplyTo.StartsWith("$JS.ACK."u8) || ReplyTo.StartsWith("$JS.SNAPSHOT.ACK."u8))) && !HeaderBlock.HasStatusCode(Headers);
+
     /// <summary>A header block that names the sender, as far as this account may know it.</summary>
     public byte[] SenderBlock => Publisher is null ? SenderHeader.OfServer.Block : IsAnonymous ? Publisher.Sender.AnonymousBlock : Publisher.Sender.Block;
 
@@ -54,6 +70,7 @@ public readonly ref struct PublishedMessage
         Publisher = Publisher,
         IsImported = IsImported,
         IsAnonymous = IsAnonymous,
+        Right = Right,
         Subject = subject,
         StoredSubject = StoredSubject,
         ReplyTo = ReplyTo,
@@ -70,6 +87,7 @@ public readonly ref struct PublishedMessage
         Publisher = Publisher,
         IsImported = IsImported,
         IsAnonymous = IsAnonymous,
+        Right = Right,
         Subject = Subject,
         StoredSubject = StoredSubject,
         ReplyTo = ReplyTo,

@@ -81,6 +81,7 @@ internal sealed partial class MessageDispatcher
             Publisher = message.Publisher,
             IsImported = true,
             IsAnonymous = message.IsAnonymous || !isShared,
+            Right = message.Right,
             Subject = subject,
             StoredSubject = message.StoredSubject,
             ReplyTo = replyTo,

@@ -113,6 +113,23 @@ public sealed class CopyTests : Sites
         await UntilAsync(till, "PRICES", "messages", 2);
     }
 
+    [Fact]
+    public async Task A_snapshot_from_a_leaf_is_no_request_at_its_hub()
+    {
+        var (hub, shop) = (Add('B', "hub"), Add('B', "shop"));
+        await Task.WhenAll(StartHubAsync(hub), StartShopAsync(shop, hub, "shop"));
+        var (centre, till) = (await hub.ConnectAsync(), await shop.ConnectAsync());
+        await CreateAsync(till, "SALES", """ "retention":"limits" """);
+        await Site.AskAsync(till, "$JS.centre.API.INFO");
+        var (chunks, answers) = (centre.Subscribe("$JS.centre.API.INFO"), centre.Subscribe("$JS.SNAPSHOT.ACK.>"));
+        await centre.RoundTripAsync();
+
+        await till.AskJetStreamAsync("STREAM.SNAPSHOT.SALES", $$"""{"deliver_subject":"{{chunks.Subject}}"}""");
+
+        await chunks.NextAsync();
+        Assert.Null(await answers.NextOrNullAsync(Timeouts.Silence));
+    }
+
     private static Task StartHubAsync(Site hub) => hub.StartAsync($"{hub.JetStream("centre")}leafnodes {{ {hub.Listen} }}");
 
     private static Task StartShopAsync(Site shop, Site hub, string? domain, string more = "") =>

@@ -13,14 +13,14 @@ public sealed class SurfaceTests
     [
         // Subscribing and publishing inside the server.
         "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
-        "DeniedSubjects", "KeptMessage", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
+        "DeniedSubjects", "KeptMessage", "RequestRight", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
         "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "ConnectOptions", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl",
         "PassedUser", "Peer", "RequestInfo",
 
         // Accounts and users.
-        "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "SubjectPermissions",
+        "Account", "AccountOptions", "AccountTable", "GatewayUser", "ImportOptions", "Secret", "StorageLimits", "SubjectPermissions",
         "ResponsePermission", "UserPermissions",
 
         // The server and its settings.

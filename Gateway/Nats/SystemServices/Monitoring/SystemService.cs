@@ -131,7 +131,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     public void OnMessage(in PublishedMessage message)
     {
         var (subject, replyTo, body) = (Encoding.UTF8.GetString(message.Subject), message.ReplyTo.ToArray(), message.Payload.ToArray());
-        if (replyTo.Length == 0)
+        if (replyTo.Length == 0 || !message.MayBeRequest)
         {
             return;
         }
@@ -420,7 +420,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         public void OnMessage(in PublishedMessage message)
         {
             // An account that imports the subject from the system account gets its answers from there.
-            if (!message.ReplyTo.IsEmpty && !account.HasImported(message.Subject))
+            if (!message.ReplyTo.IsEmpty && message.MayBeRequest && !account.HasImported(message.Subject))
             {
                 var page = Encoding.UTF8.GetString(message.Subject).Split('.')[^1];
                 var (replyTo, body) = (message.ReplyTo.ToArray(), message.Payload.ToArray());

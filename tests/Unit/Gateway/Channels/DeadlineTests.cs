@@ -97,6 +97,7 @@ public sealed class DeadlineTests
     private void Ask(InProcessGateway gateway, string request) =>
         new ClusterRequests(gateway.Api, _ => gateway.Api, _grains, replicas: null, TimeProvider.System).OnMessage(new PublishedMessage
         {
+            Right = RequestRight.OwnAccount,
             Subject = Encoding.UTF8.GetBytes("$JS.API." + request),
             ReplyTo = "inbox"u8,
             Payload = request.StartsWith("META", StringComparison.Ordinal) ? "{}"u8 : """{"peer":"b"}"""u8,

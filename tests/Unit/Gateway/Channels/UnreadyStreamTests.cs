@@ -86,7 +86,7 @@ public sealed class UnreadyStreamTests
         await InProcessGateway.ReadUntilAsync(client, "PONG\r\n");
 
         new ClusterRequests(gateway.Api, _ => gateway.Api, grains: null!, replicas: null, TimeProvider.System).OnMessage(
-            new PublishedMessage { Subject = "$JS.API.META.LEADER.STEPDOWN"u8, ReplyTo = "inbox"u8 });
+            new PublishedMessage { Right = RequestRight.OwnAccount, Subject = "$JS.API.META.LEADER.STEPDOWN"u8, ReplyTo = "inbox"u8 });
 
         await InProcessGateway.ReadUntilAsync(client, "\"err_code\":10008").WaitAsync(Timeouts.Long, Cancellation);
     }
