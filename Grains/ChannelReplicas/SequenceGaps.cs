@@ -9,8 +9,8 @@ namespace Bayou.Grains.ChannelReplicas;
 
 /// <summary>
 /// Leaves out the sequences of messages that a start may have lost, since clients, mirrors and ordered consumers may know them and would pass over new messages
-/// under the same ones. A database that went back to an earlier state gets empty placeholders. A stream that is acknowledged before it is synced gets a gap
-/// after a power cut.
+/// under the same ones. That is needed when a database went back to an earlier state, and after a power cut for a stream that is acknowledged before it is
+/// synced. A stream gets a gap, and a channel gets empty placeholders.
 /// </summary>
 internal sealed class SequenceGaps(ChannelReplica channel, ReplicaServices services, RecoveredGroup? recovered)
 {
@@ -34,26 +34,24 @@ internal sealed class SequenceGaps(ChannelReplica channel, ReplicaServices servi
     /// <summary>Whether a batch has only placeholders. They add no message, and the start waits for them, so no hold or quota may refuse them.</summary>
     public static bool ArePlaceholders(in RecordBatch batch) => batch is { ProducerId: 0, IsSkipped: true };
 
-    /// <summary>Fills the sequences of lost messages with placeholders, before any client publishes. Returns the range; null if nothing was filled.</summary>
+    /// <summary>Leaves out the sequences of lost messages, before any client publishes. Returns the range; null if nothing was left out.</summary>
     public async Task<SequenceRange?> LeaveOutLostAsync(CancellationToken cancellation)
     {
-        // A mirror copies the lost messages from the other server again. A stream that is being filled gets its sequences from elsewhere too.
-        if (LostCount == 0 || channel.Mirror == MirrorStage.Copying || channel.Stream?.Allows(StreamUse.Load) == true)
+        // A mirror copies the lost messages from the other server again. A stream that is being filled gets its sequences from elsewhere too, and a sealed one
+        // gives out no more.
+        var stream = channel.Stream;
+        if (LostCount == 0 || channel.Mirror == MirrorStage.Copying || stream is { IsSealed: true } || stream?.Allows(StreamUse.Load) == true)
         {
             return null;
         }
 
         var first = 0UL;
-        var builder = new RecordBatchBuilder(channel.Encryption);
         for (var rest = LostCount; rest > 0 && !channel.IsEnded && !channel.IsStopped;)
         {
+            // A stream would take placeholders for messages: it would refuse them at a limit, or remove real messages to make room.
             var count = Math.Min(rest, MaxPlaces);
-            for (var i = 0UL; i < count; i++)
-            {
-                builder.AddSkipped();
-            }
-
-            if (await channel.AppendAsync(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0))) is { Error: null } given)
+            var batch = stream is null ? BuildPlaceholders(count) : RecordBatchBuilder.BuildGap((int)count);
+            if (await channel.AppendAsync(new BatchBytes(batch)) is { Error: null } given)
             {
                 first = first == 0 ? given.FirstSequence : first;
                 rest -= count;
@@ -95,5 +93,16 @@ internal sealed class SequenceGaps(ChannelReplica channel, ReplicaServices servi
             channel.Replica.Post(new WorkerAction(channel.Waiting.AdmitAll));
             return 0;
         }
+    }
+
+    private Memory<byte> BuildPlaceholders(ulong count)
+    {
+        var builder = new RecordBatchBuilder(channel.Encryption);
+        for (var i = 0UL; i < count; i++)
+        {
+            builder.AddSkipped();
+        }
+
+        return builder.Build(producerId: 0, batchNumber: 0);
     }
 }

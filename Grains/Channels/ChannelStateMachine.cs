@@ -35,8 +35,8 @@ public sealed class ChannelStateMachine
     /// <summary>Messages that an operator took out are counted until they are trimmed; those that were lost are not.</summary>
     public long MessageCount => (long)(LastSequence + 1 - FirstSequence - Lost.Count - Removed.Count);
 
-    /// <summary>The sequence of the newest message that is not lost.</summary>
-    public ulong NewestSequence => Lost.LastOutside(LastSequence);
+    /// <summary>The sequence of the newest message that is neither lost nor removed.</summary>
+    public ulong NewestSequence => Lost.LastOutside(Removed.Contains(LastSequence) ? FindLastUnremoved() : LastSequence);
 
     /// <summary>Bytes of the stored messages as <see cref="Accounting"/> reckons them.</summary>
     public ulong Bytes { get; private set; }
@@ -410,6 +410,8 @@ public sealed class ChannelStateMachine
             Create(new SubscriptionRecord(consumer) { Number = NextNumber });
         }
     }
+
+    private ulong FindLastUnremoved() => Removed.Ranges().First(range => Removed.NextOutside(range.First) > LastSequence).First - 1;
 
     private void Claim(ulong number) => NextNumber = Math.Max(NextNumber, number + 1);
 

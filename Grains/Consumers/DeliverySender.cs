@@ -92,6 +92,13 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
             return true;
         }
 
+        // Each sequence of a gap would cost a read.
+        if (_batch is null && isDeleted(sequence))
+        {
+            batch = default;
+            return false;
+        }
+
         if (_batch is not { } previous || sequence != previous.LastSequence + 1)
         {
             reader.Seek(sequence);

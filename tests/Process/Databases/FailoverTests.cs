@@ -1,6 +1,7 @@
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
 using Xunit;
 
 namespace Bayou.ProcessTests.Databases;
@@ -85,6 +86,43 @@ public sealed class FailoverTests(ITestOutputHelper output)
         {
             output.WriteLine(server.Log);
             await server.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Streams_keep_their_messages_when_sequences_are_left_out_whatever_their_limits()
+    {
+        string[] limits =
+        [
+            "\"max_msgs\":5", "\"max_msgs_per_subject\":2", "\"max_msgs_per_subject\":2,\"max_bytes\":100000", "\"max_msgs\":5,\"discard\":\"new\"",
+        ];
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = Launch(directory, database);
+        await using var server = await ServerProcess.StartAsync(launch with { Flags = [.. launch.Flags, "-js"] });
+        await using var before = await NatsConnection.ConnectAsync(server.Port);
+        foreach (var (number, limit) in limits.Index())
+        {
+            await before.AskJetStreamAsync($"STREAM.CREATE.s{number}", $$"""{"name":"s{{number}}","metadata":{"bayou.stan":"on"},{{limit}}}""");
+            await before.RequestAsync($"s{number}", "kept"u8.ToArray());
+        }
+
+        await database.CopyAsync();
+        await server.KillAsync();
+        await database.FailOverAsync();
+        await using var next = await server.StartAgainAsync();
+        await using var after = await NatsConnection.ConnectAsync(next.Port);
+        var client = await StanClient.ConnectAsync(after);
+        var names = limits.Select(static (_, number) => $"s{number}").ToList();
+        var states = await Task.WhenAll(names.Select(async name => (await after.AskJetStreamAsync($"STREAM.INFO.{name}")).GetProperty("state")));
+        Assert.All(states, static state => Assert.Equal(
+            "1: 1 to 10001", $"{state.GetProperty("messages")}: {state.GetProperty("first_seq")} to {state.GetProperty("last_seq")}"));
+        foreach (var name in names)
+        {
+            var last = await client.SubscribeAsync(name, static request => request.StartPosition = StartPosition.LastReceived);
+            await client.PublishAsync(name, "new");
+            Assert.Equal([1UL, 10_002UL], (await last.TakeAndAckAsync(2)).Select(static message => message.Sequence));
         }
     }
 
