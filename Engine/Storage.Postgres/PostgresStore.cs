@@ -61,7 +61,18 @@ public sealed class PostgresStore : ISiloStore
 
         // Recovery may take a while, and other servers must see the owner's heartbeats meanwhile.
         _writer.Start();
-        var recovery = PostgresRecovery.Read(database, newest);
+        PostgresRecovery recovery;
+        try
+        {
+            recovery = PostgresRecovery.Read(database, newest);
+        }
+        catch
+        {
+            // Its heartbeats would keep the store from every server, this one included.
+            _writer.Dispose();
+            throw;
+        }
+
         Groups = recovery.Recovered;
         _recovered = new(recovery.Messages);
         _sweeper.Note(recovery.All);
