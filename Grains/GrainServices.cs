@@ -140,6 +140,7 @@ public static class GrainServices
 
         services.AddSingleton<SessionDirectory>();
         services.AddSingleton<SessionRecovery>();
+        services.AddSingleton<OrphanSweep>();
         services.AddSingleton<WildcardChannels>();
         services.AddSingleton<WildcardDurables>();
         services.AddPlacementDirector<LeaderPlacement, LeaderPlacementDirector>();

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Sessions;
@@ -10,7 +11,8 @@ namespace Bayou.Grains.Sessions;
 /// their clients have noticed nothing, or tell channels of an end.
 /// </summary>
 public sealed partial class SessionRecovery(
-    ReplicaHost host, SessionDirectory sessions, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time, ILogger<SessionRecovery> logger)
+    ReplicaHost host, SessionDirectory sessions, OrphanSweep orphans, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time,
+    ILogger<SessionRecovery> logger)
 {
     /// <summary>Grain calls under way at a time.</summary>
     private const int Parallelism = 64;
@@ -32,6 +34,7 @@ public sealed partial class SessionRecovery(
     /// <summary>Resumes the sessions of lost silos, until cancelled. The silo that leads the metadata does this for the whole cluster.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
+        orphans.RunAsync(cancellation).Ignore();
         var dead = new HashSet<SiloAddress>();
         try
         {
@@ -40,9 +43,9 @@ public sealed partial class SessionRecovery(
                 var lost = snapshot.Members.Values.Where(member => member.Status == SiloStatus.Dead).Select(member => member.SiloAddress).ToList();
                 var isNews = lost.Except(dead).Any();
                 dead.UnionWith(lost);
-                if (isNews && host.Metadata.IsLeading)
+                if (isNews)
                 {
-                    await TryResumeAsync();
+                    await ResumeIfLeadingAsync(cancellation);
                 }
             }
         }
@@ -52,20 +55,32 @@ public sealed partial class SessionRecovery(
         }
     }
 
-    private async Task TryResumeAsync()
+    private async Task ResumeIfLeadingAsync(CancellationToken cancellation)
     {
-        try
+        var pauses = CallTimes.Of(time).JobPauses();
+        for (var isFirst = true; ; isFirst = false)
         {
-            await ResumeAsync();
-        }
-        catch (Exception exception)
-        {
-            // Catch everything, so that the next loss is still noticed. Sessions that were not reached wake with their client's next request, or with the next
-            // change of the membership.
-            LogNotResumed(exception);
+            try
+            {
+                // A database records the death of the metadata's leader before there is a new one.
+                await host.Metadata.PassBarrierAsync();
+                if (host.Metadata.IsLeading)
+                {
+                    await ResumeAsync();
+                }
+
+                return;
+            }
+            catch (Exception exception)
+            {
+                // Whatever has failed: nothing else wakes the session of a client that is gone.
+                LogNotResumed(isFirst && host.Metadata.IsLeading ? LogLevel.Warning : LogLevel.Debug, exception);
+            }
+
+            await Task.Delay(pauses.Next(), time, cancellation);
         }
     }
 
-    [LoggerMessage(2105, LogLevel.Warning, "Resuming client sessions of a lost server failed")]
-    private partial void LogNotResumed(Exception exception);
+    [LoggerMessage(EventId = 2105, Message = "Resuming client sessions of a lost server failed, retrying")]
+    private partial void LogNotResumed(LogLevel level, Exception exception);
 }

@@ -39,5 +39,9 @@ public sealed class SessionState
     /// <summary>Channels that may not have heard of the end of an earlier session, each with the epoch of the last such session.</summary>
     [Id(11)] public Dictionary<string, ulong> Leftovers { get; set; } = [];
 
+    /// <summary>The cluster whose channels have the session's subscriptions. Set only in a database, which outlives the data directories.</summary>
+    [Id(12)]
+    public Guid? Cluster { get; set; }
+
     public ConnId ConnId => new(ConnIdHex);
 }

@@ -1,5 +1,7 @@
 using System.Data.Common;
 using System.Net.Sockets;
+using Bayou.Grains.Replicas;
+using Bayou.Grains.Sessions;
 using Orleans.Storage;
 
 namespace Bayou.Silo.Postgres;
@@ -8,7 +10,7 @@ namespace Bayou.Silo.Postgres;
 /// Prefixes grain keys, to keep the state of one streaming cluster apart from others in the same database. The prefix also stops Orleans' provider from parsing
 /// keys as numbers, which would make <c>1</c> and <c>01</c> the same client.
 /// </summary>
-internal sealed class ClusterStorage(IGrainStorage database, string clusterId) : IGrainStorage
+internal sealed class ClusterStorage(IGrainStorage database, string clusterId, ReplicaHost host) : IGrainStorage
 {
     private readonly string _prefix = PrefixOf(clusterId);
 
@@ -18,8 +20,15 @@ internal sealed class ClusterStorage(IGrainStorage database, string clusterId) :
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         AskAsync(() => database.ReadStateAsync(stateName, Own(grainId), grainState));
 
-    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        AskAsync(() => database.WriteStateAsync(stateName, Own(grainId), grainState));
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
+    {
+        if (grainState.State is SessionState session)
+        {
+            session.Cluster ??= host.Cluster;
+        }
+
+        return AskAsync(() => database.WriteStateAsync(stateName, Own(grainId), grainState));
+    }
 
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         AskAsync(() => database.ClearStateAsync(stateName, Own(grainId), grainState));

@@ -70,6 +70,7 @@ internal static class PostgresServices
         }));
         silo.Services.AddGrainStorage(
             MetadataGrainStorage.SessionProviderName,
-            (provider, _) => new ClusterStorage(provider.GetRequiredKeyedService<IGrainStorage>(Invariant), options.Streaming.ClusterId));
+            (provider, _) => new ClusterStorage(
+                provider.GetRequiredKeyedService<IGrainStorage>(Invariant), options.Streaming.ClusterId, provider.GetRequiredService<ReplicaHost>()));
     }
 }

@@ -34,4 +34,113 @@ public sealed class MetadataTests
         await server.WaitForLogAsync("PostgreSQL reachable again");
         await StanClient.ConnectAsync(connection);
     }
+
+    [Fact]
+    public async Task Subscriptions_end_with_the_sessions_that_a_move_to_the_database_leaves_behind()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var first = await StartAsync(launch, "data", database: null);
+        await using var before = await NatsConnection.ConnectAsync(first.Port);
+        var old = await StanClient.ConnectAsync(before);
+        await old.SubscribeAsync("orders");
+        var durable = await old.SubscribeAsync("orders", static request => request.DurableName = "d");
+        await old.PublishAsync("orders", "before");
+        await durable.TakeAndAckAsync(1);
+        Assert.Equal("", await durable.CloseAsync());
+        await old.SubscribeAsync("orders", static request => request.DurableName = "d");
+        await first.KillAsync();
+
+        await using var second = await StartAsync(launch, "data", database);
+        using var http = new HttpClient();
+        var page = new Uri(second.Monitoring, "/streaming/channelsz?channel=orders&subs=1");
+        await Eventually.HoldsAsync(async () =>
+            !(await http.GetStringAsync(page, TestContext.Current.CancellationToken)).Contains("\"is_offline\": false", StringComparison.Ordinal));
+
+        await using var after = await NatsConnection.ConnectAsync(second.Port);
+        var client = await StanClient.ConnectAsync(after, old.Id);
+        await client.PublishAsync("orders", "after");
+        Assert.Equal(2UL, (await (await client.SubscribeAsync("orders", static request => request.DurableName = "d")).NextAsync()).Sequence);
+    }
+
+    /// <summary>Its subscriptions are not in a restored or an empty directory, and the client would wait for messages for ever.</summary>
+    [Theory]
+    [InlineData("data", true)]
+    [InlineData("other", false)]
+    public async Task Session_in_the_database_holds_only_with_the_data_that_it_was_opened_on(string data, bool holds)
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var first = await StartAsync(launch, "data", database);
+        await using var before = await NatsConnection.ConnectAsync(first.Port);
+        var old = await StanClient.ConnectAsync(before);
+        await old.SubscribeAsync("orders");
+        await first.KillAsync();
+
+        await using var second = await StartAsync(launch, data, database);
+        await using var after = await NatsConnection.ConnectAsync(second.Port);
+        var ack = await (await StanClient.ConnectAsync(after)).SendAsync(old.NewMessage("orders", "x"u8));
+        Assert.Equal(holds ? "" : "stan: invalid publish request", ack.Error);
+        await (await StanClient.ConnectAsync(after, old.Id)).PublishAsync("orders", "again");
+    }
+
+    [Fact]
+    public async Task Sessions_of_clients_that_are_lost_with_the_leader_of_the_metadata_end()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        using var http = new HttpClient();
+        int[] routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+        await using ServerProcess a = await BeginAsync(0), b = await BeginAsync(1), c = await BeginAsync(2);
+        ServerProcess[] servers = [a, b, c];
+        await Task.WhenAll(servers.Select(static server => server.ReadyAsync(3 * Timeouts.Long)));
+        var leader = -1;
+        await Eventually.HoldsAsync(async () =>
+            (leader = Array.IndexOf(await Task.WhenAll(servers.Select(server => ShowsAsync(server, "serverz", "Leader"))), true)) >= 0);
+        await using var connection = await NatsConnection.ConnectAsync(servers[leader].Port);
+        for (var i = 0; i < 12; i++)
+        {
+            await StanClient.ConnectAsync(connection);
+        }
+
+        await servers[leader].KillAsync();
+        await Eventually.HoldsAsync(() => ShowsAsync(servers[(leader + 1) % 3], "clientsz", "\"total\": 0"));
+
+        async Task<bool> ShowsAsync(ServerProcess server, string page, string text)
+        {
+            using var answer = await http.GetAsync(new Uri(server.Monitoring, $"/streaming/{page}"), TestContext.Current.CancellationToken);
+            return (await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).Contains(text, StringComparison.Ordinal);
+        }
+
+        async Task<ServerProcess> BeginAsync(int number)
+        {
+            var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File($"n{number}.conf") };
+            await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+                listen: 127.0.0.1:{{launch.Port}}
+                http: 127.0.0.1:{{launch.MonitoringPort}}
+                cluster { name: here, listen: 127.0.0.1:{{routes[number]}}, routes: [ "nats://127.0.0.1:{{routes[(number + 1) % 3]}}" ] }
+                streaming { dir: n{{number}}, hb_interval: "1s", hb_fail_count: 1, cluster { node_id: n{{number}}, peers: [ n0, n1, n2 ] } }
+                bayou { metadata: postgres, postgres: "{{database.ConnectionString}}" }
+                """, TestContext.Current.CancellationToken);
+            return ServerProcess.Begin(launch);
+        }
+    }
+
+    private static async Task<ServerProcess> StartAsync(ServerLaunch launch, string data, PostgresServer? database)
+    {
+        var metadata = database is null ? "" : $"bayou {{ metadata: postgres, postgres: \"{database.ConnectionString}\" }}";
+        await File.WriteAllTextAsync(launch.ConfigurationFile!, $$"""
+            listen: 127.0.0.1:{{launch.Port}}
+            http: 127.0.0.1:{{launch.MonitoringPort}}
+            cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}} }
+            streaming { dir: {{data}}, cluster { node_id: a, bootstrap: true } }
+            {{metadata}}
+            """, TestContext.Current.CancellationToken);
+        return await ServerProcess.StartAsync(launch);
+    }
 }

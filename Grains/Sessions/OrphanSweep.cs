@@ -1,0 +1,90 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Placement;
+using Bayou.Grains.Replicas;
+using Bayou.Records.Retries;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Sessions;
+
+/// <summary>
+/// Ends, after a start, the subscriptions whose sessions no longer exist, as when the sessions are kept elsewhere now or their database was emptied. Only a
+/// session tells its channels of its end, so these would stay for ever. Durables keep their positions.
+/// </summary>
+public sealed partial class OrphanSweep(
+    ReplicaHost host, SessionDirectory sessions, SiloDirectory silos, IGrainFactory grains, TimeProvider time, ILogger<OrphanSweep> logger)
+{
+    /// <summary>A server that runs but is no member here may keep its sessions elsewhere, and still serve their clients.</summary>
+    private bool AllShareSessions => host.Services.Peers.Current is var peers && peers.Silos.Keys.All(
+        silo => silo == peers.Own || !host.Services.Liveness.IsAlive(silo) || (peers.NameOf(silo) is { } name && silos.Find(name) is not null));
+
+    /// <summary>Sweeps the channels of this silo, again and again until each has answered.</summary>
+    public async Task RunAsync(CancellationToken cancellation)
+    {
+        var pauses = CallTimes.Of(time).JobPauses();
+        while (!await TryAsync(SweepAsync))
+        {
+            await Task.Delay(pauses.Next(), time, cancellation);
+        }
+    }
+
+    private static List<Subscriber> SubscribersOf(string channel, ChannelStateMachine machine) =>
+    [
+        .. machine.Subscriptions.SelectMany(static subscription => subscription.Members)
+            .Select(member => new Subscriber(channel, member.Client, member.Session)).Distinct(),
+    ];
+
+    private async Task<bool> SweepAsync()
+    {
+        // A session is stored before it subscribes, so the channels are read first.
+        var found = await Task.WhenAll(host.Channels.Select(static channel => channel.QueryStatsAsync(machine => SubscribersOf(channel.Name.Value, machine))));
+        var subscribers = found.SelectMany(static some => some).ToList();
+        if (subscribers.Count == 0)
+        {
+            return true;
+        }
+
+        var (open, isDone) = (await sessions.ListAsync(), true);
+        foreach (var orphan in subscribers.Where(subscriber => subscriber.HasOutlived(open.GetValueOrDefault(subscriber.Client.Value)?.Epoch)))
+        {
+            isDone &= AllShareSessions && await TryAsync(() => EndAsync(orphan));
+        }
+
+        return isDone;
+    }
+
+    private async Task<bool> EndAsync(Subscriber orphan)
+    {
+        // The list may have come from a copy that lags.
+        if (orphan.HasOutlived((await grains.GetGrain<IClientGrain>(orphan.Client.Value).FindAsync())?.Session.Value))
+        {
+            await grains.GetChannel(orphan.Channel).EndSessionAsync(orphan.Client, orphan.Session);
+        }
+
+        return true;
+    }
+
+    private async Task<bool> TryAsync(Func<Task<bool>> step)
+    {
+        try
+        {
+            return await step();
+        }
+        catch (Exception exception)
+        {
+            // Whatever has failed, the next sweep tries again.
+            LogNotSwept(exception);
+            return false;
+        }
+    }
+
+    [LoggerMessage(2109, LogLevel.Debug, "Ending subscriptions without a session failed, retrying")]
+    private partial void LogNotSwept(Exception exception);
+
+    private sealed record Subscriber(string Channel, ClientId Client, SessionEpoch Session)
+    {
+        /// <summary>Whether its session is over, given the epoch of the client's open session, if any.</summary>
+        public bool HasOutlived(ulong? open) => open is null || open > Session.Value;
+    }
+}
