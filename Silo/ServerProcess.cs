@@ -143,7 +143,7 @@ internal static class ServerProcess
             await replicas.CheckpointAsync();
         }
 
-        if (restart.IsCompleted && server.Services.GetService<IHostLifetime>() is not SignalLifetime { IsToldToEnd: true })
+        if (restart.IsCompleted && SignalLifetime.Of(server) is not { IsToldToEnd: true })
         {
             server.Services.FlushLogs();
             return Fail($"Restart failed: {ProcessImage.StartAnew(await restart)}");

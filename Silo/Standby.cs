@@ -6,6 +6,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
+using Bayou.Silo.Signals;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
@@ -32,14 +33,27 @@ internal static class Standby
     {
         await using var server = Build(options, configuration, source);
         place.Notes.WriteTo(server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
-        await server.StartAsync();
         var stopping = server.Lifetime.ApplicationStopping;
+        try
+        {
+            await server.StartAsync();
+        }
+        catch (OperationCanceledException) when (SignalLifetime.Of(server) is { IsToldToEnd: true })
+        {
+            return (null, source.Options);
+        }
+
         var lameDuck = server.Services.GetRequiredService<LameDuck>();
         ISiloStore? store = null;
         while (store is null && !stopping.IsCancellationRequested)
         {
             // A standby that is leaving lets another one have the store.
             store = await TryOpenAsync(place, fail, isWanted: !lameDuck.IsActive, stopping);
+        }
+
+        if (store is not null)
+        {
+            SignalLifetime.Of(server)?.HandOver();
         }
 
         if (stopping.IsCancellationRequested || lameDuck.IsActive)

@@ -11,6 +11,7 @@ using Bayou.Hosting.Takeover;
 using Bayou.Import.JetStream;
 using Bayou.Records;
 using Bayou.Records.Retries;
+using Bayou.Silo.Signals;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -39,6 +40,8 @@ internal static class TakeoverPhase
         RunningNatsServer.RequireFreePorts(options);
         var cluster = ClusterTakeover.Of(options, found);
         await using var host = Build(options, loaded.Configuration, files, cluster?.Description);
+        var signals = SignalLifetime.Of(host);
+        signals?.DefersReloads = true;
         await host.StartAsync();
         var stopping = host.Lifetime.ApplicationStopping;
         var log = TakeoverLog.To(host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
@@ -52,6 +55,7 @@ internal static class TakeoverPhase
             var missing = new MissingFolders(options.Streaming.Directory);
             await Task.Run(() => cluster?.RunAsync(host.Services, log, stopping) ?? TakeOverAloneAsync(options, found, log, stopping), stopping);
             place.NoteTakeover(missing);
+            signals?.HandOver();
             return !stopping.IsCancellationRequested;
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)

@@ -3,6 +3,7 @@ using Bayou.Gateway;
 using Bayou.Hosting;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -13,11 +14,18 @@ internal sealed partial class SignalLifetime(
     IHostApplicationLifetime application, LameDuck lameDuck, ConfigReloader reloader, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
         : IHostLifetime, IDisposable
 {
-    private readonly List<PosixSignalRegistration> _registrations = [];
+    private readonly List<PosixSignal> _signals = [];
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
+    private volatile bool _isDisposed;
 
     /// <summary>Whether a signal has asked the process to end, so that a reload must not restart it.</summary>
     public bool IsToldToEnd { get => field || lameDuck.IsActive; private set; }
+
+    /// <summary>Whether a reload waits for the next host, since this one does not run on the configuration. Set before the start.</summary>
+    public bool DefersReloads { get; set; }
+
+    /// <summary>The lifetime of a host; null in a service of Windows.</summary>
+    public static SignalLifetime? Of(IHost host) => host.Services.GetService<IHostLifetime>() as SignalLifetime;
 
     public Task WaitForStartAsync(CancellationToken cancellationToken)
     {
@@ -26,7 +34,7 @@ internal sealed partial class SignalLifetime(
         On(ServerSignal.Terminate, OnTerminate);
         if (!OperatingSystem.IsWindows())
         {
-            On(ServerSignal.Reload, () => reloader.Reload());
+            On(ServerSignal.Reload, DefersReloads ? null : () => reloader.Reload());
             On(ServerSignal.Reopen, ReopenLog);
             On(ServerSignal.LameDuck, lameDuck.Enter);
         }
@@ -36,26 +44,23 @@ internal sealed partial class SignalLifetime(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        foreach (var registration in _registrations)
-        {
-            registration.Dispose();
-        }
-    }
+    /// <summary>Leaves further signals to the next host of this process. Returns when those that this host has taken have had their effect.</summary>
+    public void HandOver() => _signals.ForEach(static signal => SignalRelay.Direct(signal, act: null));
 
-    private void On(PosixSignal signal, Action act)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            SignalDisposition.Heed(ServerSignal.NumberOf(signal));
-        }
+    public void Dispose() => _isDisposed = true;
 
-        _registrations.Add(PosixSignalRegistration.Create(signal, context =>
+    private void On(PosixSignal signal, Action? act)
+    {
+        _signals.Add(signal);
+        SignalRelay.Direct(signal, act is null ? null : ActUnlessDisposed);
+
+        void ActUnlessDisposed()
         {
-            context.Cancel = true;
-            act();
-        }));
+            if (!_isDisposed)
+            {
+                act();
+            }
+        }
     }
 
     /// <summary>

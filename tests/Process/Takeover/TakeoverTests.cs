@@ -93,6 +93,25 @@ public sealed class TakeoverTests
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task Reload_during_a_takeover_is_applied_when_the_server_starts()
+    {
+        using var site = new Site();
+        await (await FillAsync(site, count: 1)).DisposeAsync();
+        site.Configure(more: "streaming { ft_group: pair }");
+        await using var held = File.Open(Path.Combine(site.Store, "LOCK"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
+        await using var standby = site.BeginBayou();
+        await standby.WaitForLogAsync("Standby of group pair");
+        site.Configure(more: "streaming { ft_group: pair }, authorization { user: bob, password: bob }");
+        standby.Reload();
+
+        await held.DisposeAsync();
+        await standby.WaitForLogAsync("Streaming Server is ready");
+        await standby.WaitForLogAsync("Reloaded server configuration");
+        await Assert.ThrowsAnyAsync<IOException>(() => NatsConnection.ConnectAsync(site.Port, user: "ann"));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Takeover_whose_note_cannot_be_synced_leaves_no_store()
     {
         using var site = new Site();
