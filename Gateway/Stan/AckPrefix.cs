@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
@@ -14,7 +16,7 @@ internal sealed class AckPrefix(string owner)
     internal string Subject => _prefix + "*";
 
     /// <summary>Bytes of a subject before the token that says what is acknowledged.</summary>
-    internal int Length => _prefix.Length;
+    internal int Length => Encoding.UTF8.GetByteCount(_prefix);
 
     /// <summary>Adds the prefix to an ack inbox for a client.</summary>
     internal string ToClient(string ackInbox) => _prefix + ackInbox[InboxPrefix.Length..];

@@ -37,6 +37,9 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly AckPrefix _clusterAcks;
     private readonly AckPrefix? _acks;
 
+    /// <summary>The prefix of subscriptions from before partitioning was turned on or off; null if there can be none.</summary>
+    private readonly AckPrefix? _formerAcks;
+
     /// <summary>The prefix for clients beyond a leaf connection or in another cluster, where other clients have none; else null.</summary>
     private readonly AckPrefix? _leafAcks;
 
@@ -74,7 +77,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         TimeProvider time,
         ILogger<StanGateway> logger,
         Partition? partition = null,
-        PayloadCipher? cipher = null, SuperClusterMesh? mesh = null)
+        PayloadCipher? cipher = null, SuperClusterMesh? mesh = null,
+        FormerPartition? formerPartition = null)
     {
         _partition = partition;
         _accounts = accounts;
@@ -84,6 +88,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         var servesOthers = options.FaultToleranceGroup.Length > 0;
         _clusterAcks = new AckPrefix("bayou." + options.ClusterId);
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? _clusterAcks : null);
+        _formerAcks = partition is null ? formerPartition?.Acks : _clusterAcks;
 
         // The subscriptions of partitions and of servers with standbys are those of the whole cluster, which other clusters hear of anyway.
         _otherClusters = mesh is not null && _acks is null ? new OtherClusters(mesh, options.ClusterId) : null;
@@ -281,6 +286,12 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             _service.Keep(_clusterAcks.Subject, former, router: account.Router);
         }
 
+        if (_formerAcks is not null)
+        {
+            var former = new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: _formerAcks.Length);
+            _service.Keep(_formerAcks.Subject, former, scope: _acks is null ? InterestScope.Local : null, router: account.Router);
+        }
+
         // Interest in acks without a prefix is announced to foreign servers one inbox at a time, if such inboxes are still given out.
         var scope = _acks is null ? InterestScope.Expected : InterestScope.Local;
         _service.Keep("_INBOX.*", new AckSubscriber(_ackCollectors, _logger, account.Keys), AckInbox.Matches, scope, account.Router);
@@ -306,6 +317,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         {
             LeafAcks = _leafAcks,
             ClusterAcks = _clusterAcks,
+            FormerAcks = _formerAcks,
         };
         Add(_subjects.Close, session.CloseAsync, static error => new CloseResponse { Error = error }, afterPublishes: true);
         Add(_subjects.Subscribe, subscription.SubscribeAsync, RefuseSubscription);
@@ -346,7 +358,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// </summary>
     private void ListenFor(Partition partition, PublishSubscriber publishes, SubjectRouter router)
     {
-        var prefixLength = _subjects.PublishPrefix.Length + 1;
+        var prefixLength = Encoding.UTF8.GetByteCount(_subjects.PublishPrefix) + 1;
         for (var i = 0; i < partition.Channels.Count; i++)
         {
             var place = i;

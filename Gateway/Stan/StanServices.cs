@@ -33,5 +33,6 @@ public static class StanServices
             provider.GetRequiredService<ILogger<StanGateway>>(),
             provider.GetService<Partition>(),
             provider.GetService<PayloadCipher>(),
-            provider.GetService<SuperClusterMesh>()));
+            provider.GetService<SuperClusterMesh>(),
+            provider.GetService<FormerPartition>()));
 }

@@ -27,6 +27,9 @@ internal sealed class SubscriptionRequests(
     /// <summary>The prefix that names the cluster. A client may have got it before the configuration changed.</summary>
     public required AckPrefix ClusterAcks { get; init; }
 
+    /// <summary>The prefix that a client may have got before partitioning was turned on or off.</summary>
+    public AckPrefix? FormerAcks { get; init; }
+
     /// <summary>
     /// The protocol cannot say that a channel is empty. Bayou's own client asks by closing this inbox, which nats-streaming-server refuses as unknown.
     /// </summary>
@@ -74,6 +77,12 @@ internal sealed class SubscriptionRequests(
         }
 
         var asked = ToGrain(subscribe, session);
+        if (!isWildcard)
+        {
+            await CloseUnansweredAsync(request, session.Client, channel);
+            request.Connection.Unanswered.Note(session.Client, channel, asked.AckSecret);
+        }
+
         var result = await LeaderCalls.RetryAsync(
             time,
             () => isWildcard
@@ -82,6 +91,7 @@ internal sealed class SubscriptionRequests(
             request.GivenUp);
         if (result.Error is { } refusal)
         {
+            request.Connection.Unanswered.Forget(session.Client, channel);
             Refuse(request, refusal);
             return;
         }
@@ -91,6 +101,8 @@ internal sealed class SubscriptionRequests(
             Refuse(request, StanErrors.UnknownClient);
             return;
         }
+
+        request.Connection.Unanswered.Forget(session.Client, channel);
 
         // Noted before the answer: the client may publish right after it, and must get that message before its pub ack.
         var isKnown = AckInbox.TryParse(result.AckInbox, out var inbox);
@@ -151,6 +163,17 @@ internal sealed class SubscriptionRequests(
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
         Chance.FillSecret(bytes);
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+    }
+
+    /// <summary>Closes the member that a failed request of the client may have left on a channel.</summary>
+    private async Task CloseUnansweredAsync(StreamingRequest request, ClientId client, ChannelName channel)
+    {
+        if (request.Connection.Unanswered.TryFind(client, channel, out var secret))
+        {
+            // This form of an ack inbox names a member by its secret alone.
+            var close = new Grains.Interfaces.Messages.UnsubscribeRequest { Client = client, Inbox = AckInbox.OfWildcard(secret).ToString(), Remove = false };
+            await LeaderCalls.RetryAsync(time, () => grains.GetChannel(channel.Value).UnsubscribeAsync(close), request.GivenUp);
+        }
     }
 
     /// <summary>Records a channel in the session before subscribing, so that the channel learns of the session's end; false if the session has ended.</summary>
@@ -217,7 +240,7 @@ internal sealed class SubscriptionRequests(
             Client = client,
             Inbox = adopted.TryGetValue(unsubscribe.Inbox, out var own)
                 ? own.ToString()
-                : (acks ?? ClusterAcks).FromClient(unsubscribe.Inbox),
+                : WithoutPrefix(unsubscribe.Inbox),
             Remove = remove,
         };
         var error = await LeaderCalls.RetryAsync(
@@ -233,6 +256,8 @@ internal sealed class SubscriptionRequests(
 
         request.Answer(new SubscriptionResponse { Error = error ?? string.Empty });
     }
+
+    private string WithoutPrefix(string inbox) => (acks ?? ClusterAcks).FromClient(FormerAcks?.FromClient(inbox) ?? inbox);
 
     private bool IsForeign(string channel) => partition is not null && !partition.Owns(channel);
 

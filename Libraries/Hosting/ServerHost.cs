@@ -150,6 +150,10 @@ internal static class ServerHost
             services.AddSingleton(new Partition(options.Streaming.ChannelLimits.Keys, store.Identity.Silo)).AddSingleton<PartitionCheck>();
             services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PartitionGuard>(provider, ClusterServices.Leave(provider)));
         }
+        else if (options.Peers is null && store.Groups.Any(static group => group.Group != GroupId.Metadata))
+        {
+            services.AddSingleton(new FormerPartition(store.Identity.Silo));
+        }
 
         return services;
     }

@@ -12,6 +12,7 @@ namespace Bayou.ProcessTests;
 public sealed class FaultToleranceTests
 {
     private const string Ready = "Streaming Server is ready";
+    private const string Partitioned = "partitioning: true, store_limits { channels { pair: { } } }";
 
     [Fact]
     public async Task Standby_serves_clients_through_the_active_server_and_takes_over_when_that_is_killed()
@@ -47,24 +48,30 @@ public sealed class FaultToleranceTests
         await again.WaitForLogAsync(Ready);
     }
 
-    /// <summary>A server of a group gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
-    [Fact]
-    public async Task Acks_of_a_subscription_count_after_its_server_has_joined_or_left_a_group()
+    /// <summary>A server of a group or a partition gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
+    [Theory]
+    [InlineData("", "ft_group: pair")]
+    [InlineData("", Partitioned)]
+    [InlineData("ft_group: pair", Partitioned)]
+    public async Task Acks_of_a_subscription_count_after_its_server_has_joined_or_left_a_group(string before, string meanwhile)
     {
         using var directory = new TemporaryDirectory();
-        var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
+        var file = directory.File("pair.conf");
+        await ConfigureAsync(before);
+        var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
         try
         {
             await using var connection = await NatsConnection.ConnectAsync(server.Port, reconnects: true);
             var client = await StanClient.ConnectAsync(connection);
             var subscription = await SubscribeAsync(client);
-            foreach (var flags in (string[][])[["-ft_group", "pair"], []])
+            foreach (var settings in (string[])[meanwhile, before])
             {
                 var reconnected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 connection.Reconnected += () => reconnected.TrySetResult();
                 Assert.Equal(0, await server.StopAsync());
                 await server.DisposeAsync();
-                server = await ServerProcess.StartAsync(server.Launch with { Flags = flags });
+                await ConfigureAsync(settings);
+                server = await server.StartAgainAsync();
                 await reconnected.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
                 await connection.RoundTripAsync();
                 await using var second = await NatsConnection.ConnectAsync(server.Port);
@@ -84,6 +91,8 @@ public sealed class FaultToleranceTests
         {
             await server.DisposeAsync();
         }
+
+        Task ConfigureAsync(string settings) => File.WriteAllTextAsync(file, $"streaming {{ {settings} }}", TestContext.Current.CancellationToken);
 
         static Task<StanSubscription> SubscribeAsync(StanClient client) =>
             client.SubscribeAsync("pair", static request => (request.DurableName, request.AckWaitInSecs) = ("d", 3600));
@@ -105,6 +114,23 @@ public sealed class FaultToleranceTests
 
         await using var alone = await ServerProcess.StartAsync(member.Launch with { Flags = [.. member.Launch.Flags.Skip(3)] });
         await AssertAcksCountAsync(subscription);
+    }
+
+    [Theory]
+    [InlineData("ft_group: pair")]
+    [InlineData(Partitioned)]
+    public async Task Publishes_and_acks_count_under_a_cluster_id_that_is_not_ASCII(string settings)
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("pair.conf");
+        await File.WriteAllTextAsync(file, $"streaming {{ id: \"köln\", {settings} }}", TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection, cluster: "köln");
+        var subscription = await client.SubscribeAsync("pair", OneAtATime);
+
+        await client.PublishAsync("pair", 1, 2);
+        Assert.Equal(2, (await subscription.TakeAndAckAsync(2)).Count);
     }
 
     [Fact]
@@ -162,6 +188,48 @@ public sealed class FaultToleranceTests
 
         Task AllowAsync(string user) =>
             File.WriteAllTextAsync(file, $"authorization {{ users: [ {{ user: {user}, password: {user} }} ] }}", TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
+    public async Task Reloads_while_a_standby_takes_over_neither_end_it_nor_get_lost()
+    {
+        using var directory = new TemporaryDirectory();
+        using var settings = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        var (file, launch) = (settings.File("pair.conf"), Launch(directory, routes, 1));
+        await File.WriteAllTextAsync(file, "max_payload: 5000", TestContext.Current.CancellationToken);
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
+        await using var standby = ServerProcess.Begin(launch with { Flags = [.. launch.Flags, "-c", file] });
+        await standby.WaitForLogAsync("Standby of group pair");
+        await File.WriteAllTextAsync(file, "max_payload: 6000", TestContext.Current.CancellationToken);
+
+        await active.KillAsync();
+        await standby.WaitForLogAsync("Shutting down");
+        var next = standby.WaitForLogAsync("Starting bayou", after: "Shutting down");
+        while (standby.TrySend(ProcessSignal.HangUp) && !next.IsCompleted)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), TestContext.Current.CancellationToken);
+        }
+
+        await standby.WaitForLogAsync(Ready);
+        await standby.WaitForLogAsync("max_payload = 6000");
+    }
+
+    [Theory]
+    [InlineData(ProcessSignal.Terminate)]
+    [InlineData(ProcessSignal.LameDuck)]
+    public async Task Standby_that_is_told_to_end_while_it_takes_over_ends(ProcessSignal signal)
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
+        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1));
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        await active.KillAsync();
+        await standby.WaitForLogAsync("Shutting down");
+        Assert.True(standby.TrySend(signal));
+        Assert.Equal(0, await standby.ExitAsync());
     }
 
     [Fact]

@@ -206,6 +206,47 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         Assert.Contains("it has formats of level 99", older.Log, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Server_of_a_group_tries_again_when_the_database_fails_while_the_store_is_read()
+    {
+        await using var database = await StartDatabaseAsync();
+        await database.ExecuteAsync("CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper");
+        using var directory = new TemporaryDirectory();
+        await using var first = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Username=keeper", "-ft_group", "pair"));
+        await FillAsync(first, 1, 5);
+        await first.KillAsync();
+
+        await database.ExecuteAsync("REVOKE SELECT ON bayou_store.Entry FROM keeper");
+        await using var next = await StandByAsync(first);
+        await database.ExecuteAsync("GRANT SELECT ON bayou_store.Entry TO keeper");
+        await next.WaitForLogAsync(Ready);
+        await RequireAsync(next, 5);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Durable_whose_subscribe_failed_in_an_outage_can_subscribe_afterwards()
+    {
+        await using var database = await StartDatabaseAsync();
+        await database.ExecuteAsync("CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper");
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Username=keeper"));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+
+        // The session knows the channel then, so that the new member is the first write that fails.
+        Assert.Equal("", await (await client.SubscribeAsync("pair")).UnsubscribeAsync());
+        await database.ExecuteAsync("REVOKE INSERT ON bayou_store.Entry FROM keeper");
+        Assert.NotEqual("", (await client.TrySubscribeAsync("pair", static request => request.DurableName = "d")).Response.Error);
+        await database.ExecuteAsync("GRANT INSERT ON bayou_store.Entry TO keeper");
+        await server.WaitForLogAsync("PostgreSQL reachable again");
+
+        var subscription = await client.SubscribeAsync("pair", static request => request.DurableName = "d");
+        await client.PublishAsync("pair", "after");
+        Assert.Equal("after", (await subscription.NextAsync()).Data.ToStringUtf8());
+    }
+
     private static async Task<ServerProcess> StandByAsync(ServerProcess active)
     {
         var standby = ServerProcess.Begin(active.Launch with { Port = FreePort.Find(), MonitoringPort = FreePort.Find() });
