@@ -215,8 +215,9 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         using var directory = new TemporaryDirectory();
         await using var first = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Username=keeper", "-ft_group", "pair"));
         await FillAsync(first, 1, 5);
-        await first.KillAsync();
+        Assert.Equal(0, await first.StopAsync());
 
+        // The store is free, so the next server stands by only after it has failed to read it.
         await database.ExecuteAsync("REVOKE SELECT ON bayou_store.Entry FROM keeper");
         await using var next = await StandByAsync(first);
         await database.ExecuteAsync("GRANT SELECT ON bayou_store.Entry TO keeper");
