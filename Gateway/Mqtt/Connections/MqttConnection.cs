@@ -54,6 +54,8 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     ulong ISessionOwner.Version => _session?.Version ?? 0;
 
+    Session? ISessionOwner.Session => _session;
+
     private ClientConnection Connection => client.Connection;
 
     private GatewayOptions Options => client.Services.Options;

@@ -5,8 +5,36 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <summary>Keeps the subscriptions that this connection may not use, with their messages, since the permission may come back.</summary>
 internal sealed partial class Session
 {
-    /// <summary>How far a hidden subscription may fall behind the others in the log. Without a limit it would hold all their messages for ever.</summary>
+    /// <summary>See <see cref="SessionRecord.PassedHidden"/>.</summary>
+    private long _passedHiddenCount;
+
+    /// <summary>The sequence up to which the hidden subscriptions have lost their messages, because too many waited.</summary>
+    private ulong _hiddenDroppedUpTo;
+
+    /// <summary>How many messages of the others may pass a hidden subscription. Without a limit it would hold them all in the log for ever.</summary>
     public int MaxHiddenLag { private get; init; }
+
+    /// <summary>Whether the log keeps messages for a hidden subscription.</summary>
+    public bool KeepsHidden =>
+        _index.HiddenCount > 0 && Array.Exists(Subscriptions, static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null });
+
+    /// <summary>Drops the messages of the hidden subscriptions up to a sequence; false if the others have not come that far either.</summary>
+    public async Task<bool> TryDropHiddenAsync(ulong last)
+    {
+        lock (_gate)
+        {
+            if (_isEnded || (_readsLog && FindPosition() < last))
+            {
+                return false;
+            }
+
+            (_read, _hiddenDroppedUpTo) = (Math.Max(_read, last), Math.Max(_hiddenDroppedUpTo, last));
+            SaveSoon();
+        }
+
+        await SaveIfDueAsync();
+        return true;
+    }
 
     private bool IsOnlyForHidden(byte[] subject)
     {
@@ -25,11 +53,12 @@ internal sealed partial class Session
         }
 
         var (position, lag) = (record.Position, (ulong)MaxHiddenLag);
-        var oldest = position > lag && Array.Exists(Subscriptions, static one => one.LogPatterns.Length > 0) ? position - lag : 0;
+        var oldest = Math.Max(_hiddenDroppedUpTo, position > lag && _readsLog && _passedHiddenCount > MaxHiddenLag ? position - lag : 0);
         var since = hidden.Values.Min(static one => one.Since);
         var kept = record with
         {
             Position = Math.Min(position, Math.Max(oldest, since)),
+            PassedHidden = _passedHiddenCount,
             Subscriptions = Array.ConvertAll(
                 record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? one with { Since = Math.Max(one.Since, position) }),
 

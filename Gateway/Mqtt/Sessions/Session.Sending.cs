@@ -589,6 +589,7 @@ internal sealed partial class Session : ILogReader
     private void TakeFromLog(StoredMessage message)
     {
         _read = message.Sequence;
+        _passedHiddenCount++;
         if (Match(_index, Key, message) is { } waiting)
         {
             Enqueue(waiting);

@@ -54,7 +54,7 @@ internal sealed partial class Session : IDisposable
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
         (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
         SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny, endsWait: false);
-        _passedCount = _record.Passed;
+        (_passedCount, _passedHiddenCount) = (_record.Passed, _record.PassedHidden);
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -275,23 +275,30 @@ internal sealed partial class Session : IDisposable
     }
 
     /// <summary>Under the lock.</summary>
-    private SessionRecord Snapshot(bool mayBeChanges)
+    private ulong FindPosition()
     {
         Advance();
         var next = _queue.FirstOrDefault(static waiting => waiting is { IsRetained: false, Again: null, IsCopy: false, Member: null });
+        return next is null ? _read : next.Message.Sequence - 1;
+    }
+
+    /// <summary>Under the lock.</summary>
+    private SessionRecord Snapshot(bool mayBeChanges)
+    {
         var (subscriptions, list) = RecordSubscriptions(mayBeChanges);
         return KeepHidden(_record with
         {
             Will = _isWillDenied ? null : _record.Will,
             Subscriptions = subscriptions,
             List = list,
-            Position = next is null ? _read : next.Message.Sequence - 1,
+            Position = FindPosition(),
             Sent = [.. _inFlight.Values.Where(static one => one.Member is null).OrderBy(static one => one.Order).Select(static one => one.Record)],
             LastId = _lastId,
             Received = _received.Count == 0 || !IsPersistent ? null : new(_received),
             Attempts = _attempts.Count == 0 ? null : new(_attempts),
             Denied = IsPersistent && _denied.Length > 0 ? _denied : null,
             Passed = _withheldUnder is null ? 0 : _passedCount,
+            PassedHidden = 0,
         });
     }
 

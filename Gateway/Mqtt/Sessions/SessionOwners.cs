@@ -15,6 +15,9 @@ internal interface ISessionOwner
     /// <summary>The version of the session that it has written last; 0 until it has claimed it.</summary>
     ulong Version { get; }
 
+    /// <summary>Null until it has claimed the session.</summary>
+    Session? Session { get; }
+
     /// <summary>Ends the connection. Completes when the session is saved, and its will is published. Any thread.</summary>
     Task EndAsync(ReasonCode reason);
 

@@ -49,6 +49,14 @@ internal sealed partial class Sweeper
             return true;
         }
 
+        // A client is not slow for the messages that it may not have.
+        if (passedExcess <= 0 && owners.Find(entry.Session.Key)?.Session is { KeepsHidden: true } session && CountExcess(waiting) is > 0 and var excess
+            && await session.TryDropHiddenAsync(await SkipAsync(waiting, excess)))
+        {
+            CountDrop(record, excess);
+            return false;
+        }
+
         var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
         if (isConnected && !(entry.Stall ??= new()).Count(holder))
         {
@@ -138,7 +146,7 @@ internal sealed partial class Sweeper
     private async Task DropUpToAsync(StoredSession session, ulong position, long count)
     {
         var record = session.Record!;
-        var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
+        var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
 
         // The log keeps all that is behind a message which a member has given back.
         var share = record.Share is null ? null : record.Share with { Returned = [] };
@@ -146,6 +154,9 @@ internal sealed partial class Sweeper
         {
             CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
         }
+
+        // An open message can be newer than those that wait for a hidden subscription.
+        bool IsDropped(DeliveryRecord delivery) => delivery.IsRetained || delivery.Sequence <= position;
     }
 
     /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>

@@ -64,6 +64,9 @@ internal sealed record SessionRecord
     /// <summary>The messages that have passed since another denial first withheld one.</summary>
     public long Passed { get; init; }
 
+    /// <summary>The messages that the session has read from the log since a subscription was hidden; 0 while none is.</summary>
+    public long PassedHidden { get; init; }
+
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
 

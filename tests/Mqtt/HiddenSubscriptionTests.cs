@@ -1,0 +1,137 @@
+using Bayou.TestKit;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A subscription that a permission hides is held to <c>max_waiting</c>, at no cost to its client or to the other subscriptions.</summary>
+[Trait("Stage", "extended")]
+public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server server) : IClassFixture<HiddenSubscriptionTests.Server>
+{
+    private const int MaxWaiting = 10;
+
+    private readonly Hello _hello = Hello.Lasting();
+
+    private Hello Narrow => _hello with { Login = ("narrow", "n") };
+
+    private string Hidden => $"closed/{_hello.Id}";
+
+    private string Allowed => $"open/{_hello.Id}";
+
+    [Fact]
+    public async Task Messages_for_other_sessions_do_not_push_its_own_out()
+    {
+        using var publisher = await SubscribeAndLeaveAsync();
+        await publisher.PublishAsync(Hidden, "command");
+        await PublishAsync(publisher, "elsewhere", 3 * MaxWaiting);
+        using var narrow = await ConnectAsync(server.Port, Narrow);
+        await publisher.PublishAsync(Allowed, "allowed");
+        Assert.Equal("allowed", await narrow.TakeAsync());
+        await narrow.DisconnectAsync();
+
+        await publisher.PublishAsync(Hidden, "new");
+        using var back = await ConnectAsync(server.Port, _hello);
+        Assert.Equal("command", await back.TakeAsync());
+        Assert.Equal("new", await back.TakeAsync());
+    }
+
+    [Theory, InlineData(0), InlineData(1)]
+    public async Task Its_client_stays_connected_when_too_many_wait(int otherQos)
+    {
+        using var publisher = await SubscribeAndLeaveAsync(otherQos);
+        using var narrow = await ConnectAsync(server.Port, Narrow);
+        await PublishAsync(publisher, Hidden, MaxWaiting + 1);
+        await WaitForLogAsync(Hidden, MaxWaiting);
+        await publisher.PublishAsync(Allowed, "allowed");
+        Assert.Equal("allowed", await narrow.TakeAsync());
+        await narrow.DisconnectAsync();
+
+        using var back = await ConnectAsync(server.Port, _hello);
+        Assert.InRange(int.Parse(await back.TakeAsync(), provider: null), 2, 3);
+    }
+
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task A_newer_open_message_is_not_dropped_with_its_oldest(int qos)
+    {
+        using var publisher = await SubscribeAndLeaveAsync(qos);
+        await PublishAsync(publisher, Hidden, MaxWaiting / 2);
+        using var narrow = await ConnectAsync(server.Port, Narrow);
+        await publisher.PublishAsync(Allowed, "open", qos);
+        var open = await narrow.ReceiveAsync();
+        await narrow.DisconnectAsync();
+        await PublishAsync(publisher, Hidden, (MaxWaiting / 2) + 1);
+        await WaitForLogAsync(Hidden, MaxWaiting);
+
+        using var back = await ConnectAsync(server.Port, _hello);
+        var again = await back.ReceiveAsync();
+        Assert.Equal(("open", open.Id, true), (again.Payload, again.Id, again.IsDuplicate));
+    }
+
+    [Fact]
+    public async Task It_does_not_hold_the_log_for_a_client_with_short_connections()
+    {
+        using var publisher = await SubscribeAndLeaveAsync();
+        for (var count = 0; count < 3 * MaxWaiting; count++)
+        {
+            using var narrow = await ConnectAsync(server.Port, Narrow);
+            await publisher.PublishAsync(Allowed, "allowed");
+            await narrow.TakeAsync();
+            await narrow.DisconnectAsync();
+        }
+
+        await WaitForLogAsync(Allowed, MaxWaiting);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task An_open_message_beside_it_does_not_hold_the_log()
+    {
+        using var publisher = await SubscribeAndLeaveAsync();
+        using var narrow = await ConnectAsync(server.Port, Narrow);
+        await publisher.PublishAsync(Allowed, "open");
+        await narrow.ReceiveAsync();
+        await Assert.ThrowsAsync<IOException>(() => Eventually.HoldsAsync(async () =>
+        {
+            await publisher.PublishAsync(Allowed, "passing");
+            await narrow.TakeAsync();
+            return false;
+        }));
+        await WaitForLogAsync(Allowed, 2 * MaxWaiting);
+    }
+
+    private static async Task PublishAsync(Wire publisher, string topic, int count)
+    {
+        for (var number = 0; number < count; number++)
+        {
+            await publisher.PublishAsync(topic, $"{number}");
+        }
+    }
+
+    /// <summary>Returns a publisher.</summary>
+    private async Task<Wire> SubscribeAndLeaveAsync(int otherQos = 1)
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), _hello);
+        await client.SubscribeAsync([(Hidden, 1), (Allowed, otherQos)]);
+        await client.DisconnectAsync();
+        return await ConnectAsync(server.Port);
+    }
+
+    private async Task WaitForLogAsync(string topic, int maxCount)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log", new() { SubjectsFilter = topic.Replace('/', '.') });
+            return (log.Info.State.Subjects?.Values.Sum() ?? 0) <= maxCount;
+        });
+    }
+
+    public sealed class Server : MqttServer
+    {
+        public Server()
+        {
+            MoreMqtt = $"max_waiting: {MaxWaiting}";
+            More = """no_auth_user: all, authorization { users: [ { user: all }, { user: narrow, password: n, permissions { subscribe: "open.>" } } ] }""";
+        }
+    }
+}
