@@ -62,9 +62,9 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
     public void Reset() => socket.Client.Close(timeout: 0);
 
     /// <summary>The next packet; null once the server has closed the connection.</summary>
-    public async Task<(byte First, byte[] Body)?> ReadAsync()
+    public async Task<(byte First, byte[] Body)?> ReadAsync(TimeSpan? timeout = null)
     {
-        using var deadline = new CancellationTokenSource(Timeouts.Long / 2);
+        using var deadline = new CancellationTokenSource(timeout ?? Timeouts.Long / 2);
         try
         {
             var (one, length) = (new byte[1], 0);

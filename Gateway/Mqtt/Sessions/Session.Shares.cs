@@ -58,7 +58,7 @@ internal sealed partial class Session
                 var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
                 entry = entry with { Denied = DeniedChecksum };
                 _memberships[filter] = member = shares.Add(
-                    filter, share => new(share, entry, isResumed, _wake.Set, _fail) { Subscription = subscription, MaxMembers = maxMembers, IsBusy = IsBusy });
+                    filter, share => new(share, entry, isResumed, _wake.Set, Expel) { Subscription = subscription, MaxMembers = maxMembers, IsBusy = IsBusy });
                 _members.Add(member);
                 changed.Add(member);
             }
@@ -92,6 +92,8 @@ internal sealed partial class Session
         Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.Qos > 0));
         return Task.WhenAll(members.Select(static member => member.Share.SaveAsync()));
     }
+
+    private void Expel() => _ = Task.Run(async () => _fail(await ExplainLossAsync(isOfShare: true)));
 
     /// <inheritdoc cref="MemberRecord.IsBusy"/>
     private bool IsBusy(ShareMember member)

@@ -264,14 +264,26 @@ internal sealed partial class Session : IDisposable
             record = !_hasLeft ? Snapshot(_writer.HasList) : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
         }
 
-        var version = await _writer.TryWriteAsync(Version, record, grows: filterBytes > _savedFilterBytes && record.Subscriptions.Length > 0);
-        Volatile.Write(ref _version, version ?? throw new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session"));
+        var version = await _writer.TryWriteAsync(Version, record, grows: filterBytes > _savedFilterBytes && record.Subscriptions.Length > 0)
+            ?? throw await ExplainLossAsync(isOfShare: false);
+        Volatile.Write(ref _version, version);
         lock (_gate)
         {
             (_savedFilterBytes, _hasLackedRoom) = (filterBytes, false);
         }
 
         return true;
+    }
+
+    /// <summary>Finds out why the connection has lost its session, or a shared subscription. Only a limit takes the latter and leaves the session.</summary>
+    private async Task<MqttException> ExplainLossAsync(bool isOfShare)
+    {
+        var reading = Volatile.Read(ref _isEnded) ? Task.FromResult(default(StoredSession)) : _stores.Sessions.ReadAsync(Key);
+        await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var stored = reading.IsCompletedSuccessfully ? (await reading).Record : null;
+        return stored is not null && (stored.WasOverLimit || (isOfShare && stored.Server == _record.Server))
+            ? new MqttException(ReasonCode.QuotaExceeded, "the client leaves a message unacknowledged, with more than mqtt.max_waiting behind it")
+            : new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session");
     }
 
     /// <summary>Under the lock.</summary>

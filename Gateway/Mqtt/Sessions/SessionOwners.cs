@@ -124,6 +124,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
                 Epoch = fresh.Epoch,
                 Server = server,
                 Left = 0,
+                WasOverLimit = false,
             };
             if (await stores.Sessions.TryWriteAsync(key, stored.Version, record) is { } version)
             {

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Grains.Interfaces.Streams;
 
@@ -12,8 +11,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <param name="joining">Its entry in the record.</param>
 /// <param name="isResumed">Whether the session had the subscription before its connection began.</param>
 /// <param name="wake">Called when messages were dealt to it.</param>
-/// <param name="fail">Ends the connection.</param>
-internal sealed class ShareMember(SharedSubscription share, MemberRecord joining, bool isResumed, Action wake, Action<Exception> fail)
+/// <param name="expel">Ends the connection, because the member was taken out.</param>
+internal sealed class ShareMember(SharedSubscription share, MemberRecord joining, bool isResumed, Action wake, Action expel)
 {
     private static readonly HashSet<ulong> Nothing = [];
 
@@ -216,7 +215,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
         if (isExpelled)
         {
-            fail(new MqttException(ReasonCode.SessionTakenOver, "another server has taken the session out of a shared subscription"));
+            expel();
         }
         else if (_hasUnread)
         {

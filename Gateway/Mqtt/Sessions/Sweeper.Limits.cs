@@ -150,7 +150,7 @@ internal sealed partial class Sweeper
 
         // The log keeps all that is behind a message which a member has given back.
         var share = record.Share is null ? null : record.Share with { Returned = [] };
-        if (await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }))
+        if (await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }, isOverLimit: true))
         {
             CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
         }
@@ -163,7 +163,7 @@ internal sealed partial class Sweeper
     private async Task DropPassedAsync(Entry entry, SessionRecord record, ulong last)
     {
         var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
-        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }))
+        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }, isOverLimit: true))
         {
             CountDisconnect(record, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
         }

@@ -101,7 +101,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
-                    _ = owner.EndAsync(ReasonCode.SessionTakenOver);
+                    _ = owner.EndAsync(session.Record.WasOverLimit ? ReasonCode.QuotaExceeded : ReasonCode.SessionTakenOver);
                 }
             }
         }
@@ -270,10 +270,10 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     }
 
     /// <summary>Replaces one version of a session by a record whose client is away. If a connection still has the session, it ends.</summary>
-    private Task<bool> AbandonAsync(StoredSession session, SessionRecord record)
+    private Task<bool> AbandonAsync(StoredSession session, SessionRecord record, bool isOverLimit = false)
     {
         var now = stores.Sessions.Now;
-        record = record.Server is null ? record : record.Leave(now);
+        record = record.Server is null ? record : record.Leave(now) with { WasOverLimit = isOverLimit };
         return owners.TryAbandonAsync(session, record, record.WillDue <= now ? record.Will : null);
     }
 

@@ -22,6 +22,9 @@ internal sealed record SessionRecord
     /// <summary>When the last connection ended.</summary>
     public long Left { get; init; }
 
+    /// <summary>Whether a sweeper has ended the last connection for <c>max_waiting</c>. The server that has it tells its client so.</summary>
+    public bool WasOverLimit { get; init; }
+
     /// <summary>The will, until it is published or withdrawn.</summary>
     [JsonIgnore]
     public WillRecord? Will { get; init; }
