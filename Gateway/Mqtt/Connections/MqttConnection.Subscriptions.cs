@@ -127,8 +127,9 @@ internal sealed partial class MqttConnection
     {
         // The rights must not change before TakeRights can see what they have hidden.
         using var rights = client.RightsGate.EnterScope();
-        foreach (var record in stored.Subscriptions)
+        foreach (var saved in stored.Subscriptions)
         {
+            var record = saved.ServedAfter is null || saved.Since > stored.Position ? saved : saved with { ServedAfter = null };
             if (SessionSubscription.IsInboxFilter(record.Filter))
             {
                 _subscriptions.Set(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
@@ -186,6 +187,7 @@ internal sealed partial class MqttConnection
                 Identifier = packet.Identifier,
                 HasHadParent = reading?.HasHadParent == true,
                 Since = reading?.Since ?? end,
+                ServedAfter = reading?.ServedAfter,
             };
             if (former is null && _subscriptions.Count >= Options.Mqtt.MaxSubscriptions)
             {
@@ -375,7 +377,9 @@ internal sealed partial class MqttConnection
             }
         }
 
-        record = granted.Count > 1 && record.ReadsLog && group is null ? record with { HasHadParent = true } : record;
+        // It has served no message of a level that it gets only now.
+        var gainsParent = granted.Count > 1 && record is { ReadsLog: true, HasHadParent: false } && group is null;
+        record = gainsParent ? record with { HasHadParent = true, ServedAfter = null } : record;
         subscription = new SessionSubscription(record, isParentDenied ? filter : filter with { Patterns = [.. granted] }) { IsParentDenied = isParentDenied };
         return ReasonCode.Success;
     }

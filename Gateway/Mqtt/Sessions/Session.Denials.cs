@@ -13,6 +13,7 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <summary>
 /// Handles single messages that the client's user may not have. Those of a denial that the session has always had are dropped. Any other denial may be a
 /// mistake, or another user's, so its messages are withheld: they stay open deliveries outside the window, which each new connection tries again.
+/// Session.Passes.cs keeps those that are too many for this.
 /// </summary>
 internal sealed partial class Session
 {
@@ -40,6 +41,8 @@ internal sealed partial class Session
 
     private SubjectPermissions Right => RightOf(_output.Connection.Permissions);
 
+    private int WithheldLimit => Math.Min(MaxWithheld, _stores.Sessions.MaxDeliveries);
+
     private uint DeniedChecksum => Checksum.Crc32C(Encoding.UTF8.GetBytes(string.Join('\n', _denied.Order(StringComparer.Ordinal))));
 
     /// <summary>Takes the connection's new permissions; true if it must end, so that the next one tries the withheld messages again.</summary>
@@ -49,6 +52,7 @@ internal sealed partial class Session
         {
             var right = Right;
             SetDenied(_denied.Intersect(right.Deny, StringComparer.Ordinal), endsWait: false);
+            PlanPass();
             return IsPersistent && _withheldUnder is { } former
                 && !(former.Allow.SequenceEqual(right.Allow, StringComparer.Ordinal) && former.Deny.SequenceEqual(right.Deny, StringComparer.Ordinal));
         }
@@ -137,7 +141,9 @@ internal sealed partial class Session
             (delivery.IsOpen, delivery.IsWithheld) = (false, true);
             _openCount--;
             _withheld.Add(delivery);
-            if (_withheld.Count <= Math.Min(MaxWithheld, _stores.Sessions.MaxDeliveries))
+
+            // A repetition is listed already, and a window may be larger than usual. Half of the packet ids stay free.
+            if (_withheld.Count <= (waiting.Again is null ? WithheldLimit : Math.Min(short.MaxValue, _stores.Sessions.MaxDeliveries)))
             {
                 return;
             }
@@ -164,8 +170,10 @@ internal sealed partial class Session
             }
 
             SetDenied(Right.Deny, endsWait: true);
-            _withheldUnder = null;
-            if (_withheld.Count == 0)
+            var hasSkipped = _skippedAfter is not null;
+            (_withheldUnder, _skippedAfter) = (null, null);
+            PlanPass();
+            if (_withheld.Count == 0 && !hasSkipped)
             {
                 return;
             }

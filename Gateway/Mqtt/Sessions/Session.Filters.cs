@@ -52,7 +52,12 @@ internal sealed partial class Session
                 }
             }
 
-            _savedFilterBytes ??= _filterBytes;
+            if (_savedFilterBytes is null)
+            {
+                _savedFilterBytes = _filterBytes;
+                ResumePass();
+            }
+
             if (table.HasNoLocal && _record.Will is { } will && MqttHeaders.ReadQos(will.Headers) > 0
                 && HeaderBlock.Find(will.Headers, MqttHeaders.Origin).IsEmpty)
             {

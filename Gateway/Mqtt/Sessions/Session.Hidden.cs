@@ -14,11 +14,11 @@ internal sealed partial class Session
     /// <summary>How many messages of the others may pass a hidden subscription. Without a limit it would hold them all in the log for ever.</summary>
     public int MaxHiddenLag { private get; init; }
 
-    /// <summary>Whether the log keeps messages for a hidden subscription.</summary>
-    public bool KeepsHidden =>
-        _index.HiddenCount > 0 && Array.Exists(Subscriptions, static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null });
+    /// <summary>Whether the log keeps messages for a hidden subscription, or skipped ones.</summary>
+    public bool KeepsHidden => _skippedAfter is not null
+        || (_index.HiddenCount > 0 && Array.Exists(Subscriptions, static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null }));
 
-    /// <summary>Drops the messages of the hidden subscriptions up to a sequence; false if the others have not come that far either.</summary>
+    /// <summary>Drops the messages that the client may not have up to a sequence; false if the others have not come that far either.</summary>
     public async Task<bool> TryDropHiddenAsync(ulong last)
     {
         lock (_gate)
@@ -29,9 +29,12 @@ internal sealed partial class Session
             }
 
             (_read, _hiddenDroppedUpTo) = (Math.Max(_read, last), Math.Max(_hiddenDroppedUpTo, last));
+            _skippedAfter = _skippedAfter < last ? last : _skippedAfter;
+            _withheld.FindAll(one => one.Record.Sequence <= last).ForEach(Drop);
             SaveSoon();
         }
 
+        _wake.Set();
         await SaveIfDueAsync();
         return true;
     }
@@ -59,13 +62,19 @@ internal sealed partial class Session
         {
             Position = Math.Min(position, Math.Max(oldest, since)),
             PassedHidden = _passedHiddenCount,
-            Subscriptions = Array.ConvertAll(
-                record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? one with { Since = Math.Max(one.Since, position) }),
+            Subscriptions = Array.ConvertAll(record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? MoveOn(one)),
 
             // The client may hold the packet id of a dropped delivery of QoS 2, so that one is released.
             Sent = [.. record.Sent.Where(sent => sent.Qos == 2 || !IsDropped(sent)).Select(sent => IsDropped(sent) ? sent with { IsReleased = true } : sent)],
         };
         return oldest > since ? kept.AfterDrop() : kept;
+
+        // A record at a hub has no room for the beginnings of very many subscriptions. Without them, a hidden one that overlaps gets its own copy.
+        SubscriptionRecord MoveOn(SubscriptionRecord one) => one with
+        {
+            Since = Math.Max(one.Since, position),
+            ServedAfter = one.Qos > 0 && record.Subscriptions.Length <= _stores.Sessions.MaxDeliveries ? one.ServedAfter ?? one.Since : null,
+        };
 
         bool IsDropped(DeliveryRecord sent) => !sent.IsRetained && sent.Sequence <= oldest && _inFlight[sent.Id].IsHidden;
     }

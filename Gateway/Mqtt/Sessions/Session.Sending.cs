@@ -220,6 +220,11 @@ internal sealed partial class Session : ILogReader
             _releases.Clear();
             while (_queue.TryPeek(out var next) && HasRoomFor(next) && !_isEnded)
             {
+                if (_pass is { } pass && TrySkip(next, pass))
+                {
+                    continue;
+                }
+
                 _queuedBytes -= _queue.Dequeue().Message.Payload.Length;
                 if (next.Qos == 0 || TryOpen(next))
                 {
@@ -590,7 +595,8 @@ internal sealed partial class Session : ILogReader
     {
         _read = message.Sequence;
         _passedHiddenCount++;
-        if (Match(_index, Key, message) is { } waiting)
+        var matched = Match(_index, Key, message);
+        if ((matched is not null && message.Sequence <= _servedUntil ? MatchUnserved(message, matched.Subject) : matched) is { } waiting)
         {
             Enqueue(waiting);
             foreach (var copy in waiting.Copies)
@@ -605,7 +611,8 @@ internal sealed partial class Session : ILogReader
     /// <summary>
     /// A message of the log is sent once for each subscription identifier, with the highest QoS of the subscriptions that have it. Null if none wants it.
     /// </summary>
-    internal static Waiting? Match(SubscriptionIndex subscriptions, string key, StoredMessage message, bool isAgain = false)
+    internal static Waiting? Match(
+        SubscriptionIndex subscriptions, string key, StoredMessage message, bool isAgain = false, Predicate<SessionSubscription>? isServed = null)
     {
         var subject = message.EncodeSubject();
         var (headers, found) = (message.Headers, (Waiting?)null);
@@ -614,7 +621,7 @@ internal sealed partial class Session : ILogReader
         {
             var record = subscription.Record;
             if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Claims(subject)
-                || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), key)))
+                || IsUnwanted(record, key, message) || isServed?.Invoke(subscription) == true)
             {
                 continue;
             }
@@ -643,6 +650,9 @@ internal sealed partial class Session : ILogReader
 
         return found;
     }
+
+    private static bool IsUnwanted(SubscriptionRecord record, string key, StoredMessage message) =>
+        record.NoLocal && Ascii.Equals(HeaderBlock.Find(message.Headers, MqttHeaders.Origin), key);
 
     /// <summary>Finds or adds the copy of a message for an identifier. Node-RED drops a message that has several.</summary>
     private static Waiting FindCopy(Waiting first, int identifier)

@@ -55,6 +55,9 @@ internal sealed partial class Session : IDisposable
         (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
         SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny, endsWait: false);
         (_passedCount, _passedHiddenCount) = (_record.Passed, _record.PassedHidden);
+        _passes = _record.Passes ?? [];
+        _servedUntil = _record.Subscriptions.Where(static one => one.ServedAfter is not null).Select(static one => one.Since)
+            .Concat(_passes.Select(static pass => pass.Until)).DefaultIfEmpty().Max();
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -298,7 +301,7 @@ internal sealed partial class Session : IDisposable
     private SessionRecord Snapshot(bool mayBeChanges)
     {
         var (subscriptions, list) = RecordSubscriptions(mayBeChanges);
-        return KeepHidden(_record with
+        return KeepUnsent(_record with
         {
             Will = _isWillDenied ? null : _record.Will,
             Subscriptions = subscriptions,

@@ -67,6 +67,10 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>Whether a message of the log is its own. That includes a level that it has had and is denied now, whose messages are withheld.</summary>
     public bool Claims(ReadOnlySpan<byte> subject) => record.HasHadParent ? Covers(subject) : Matches(subject);
 
+    /// <summary>Whether a message of the log was its own while it was not hidden.</summary>
+    public bool HasClaimed(ReadOnlySpan<byte> subject) =>
+        filter.Group is null && (record.HasHadParent ? Covers(subject) : TopicFilter.Matches(_patterns[0], subject));
+
     /// <summary>Whether its filter matches a subject, even if it is hidden or the level is denied.</summary>
     public bool Covers(ReadOnlySpan<byte> subject)
     {

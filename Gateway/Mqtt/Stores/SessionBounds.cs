@@ -51,7 +51,7 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
     public bool AreExceededBy(SessionRecord record)
     {
         var bounds = this;
-        return record.Position > Log || Array.Exists(record.Sent, IsBeyond)
+        return record.Position > Log || Array.Exists(record.Sent, IsBeyond) || Array.Exists(record.Passes ?? [], pass => pass.Until > bounds.Log)
             || Array.Exists(record.Subscriptions, subscription => subscription.Since > bounds.Log || subscription.RetainedAfter > bounds.Retained);
     }
 
@@ -62,6 +62,7 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
         return record with
         {
             Position = Math.Min(record.Position, Log),
+            Passes = record.Passes?.Select(pass => pass with { Until = Math.Min(pass.Until, bounds.Log) }).ToArray(),
             Share = record.Share?.UpTo(Log),
             Sent =
             [

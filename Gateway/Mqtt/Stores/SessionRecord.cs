@@ -70,6 +70,9 @@ internal sealed record SessionRecord
     /// <summary>The messages that the session has read from the log since a subscription was hidden; 0 while none is.</summary>
     public long PassedHidden { get; init; }
 
+    /// <summary>What connections have read beyond <see cref="Position"/>, where a new denial holds that; null for nothing.</summary>
+    public PassRecord[]? Passes { get; init; }
+
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
 
@@ -87,8 +90,9 @@ internal sealed record SessionRecord
         Log = log,
         Position = 0,
         Sent = [],
+        Passes = null,
         Share = Share?.UpTo(0),
-        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0, RetainedUntil = null }),
+        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0, ServedAfter = null, RetainedUntil = null }),
     };
 
     /// <summary>The session once messages of the log were dropped for it. Unfinished retained reads can no longer leave later values to the log.</summary>
@@ -129,6 +133,9 @@ internal sealed record SubscriptionRecord
 
     /// <summary>The end of the log when the subscription began.</summary>
     public ulong Since { get; init; }
+
+    /// <summary>The first <see cref="Since"/>, if that has moved on beside a hidden subscription. The client has got the messages between the two.</summary>
+    public ulong? ServedAfter { get; init; }
 
     /// <summary>The sequence after which retained messages are still to be sent; null if none are.</summary>
     public ulong? RetainedAfter { get; init; }

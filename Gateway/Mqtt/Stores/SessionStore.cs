@@ -55,6 +55,9 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <summary>Limit on the open deliveries of a session, and that on its withheld ones. Each kind has a third of that rest.</summary>
     public int MaxDeliveries => Math.Max(1, stream.MaxMessageBytes / 12 / DeliveryBytes);
 
+    /// <summary>Limit on the <see cref="SessionRecord.Passes"/>, which take the room of half the withheld deliveries.</summary>
+    public int MaxPassBytes => MaxDeliveries * DeliveryBytes / 2;
+
     public int MaxRecordBytes => stream.MaxMessageBytes;
 
     /// <summary>Limit on the unreleased messages of QoS 2 of a session, which have the last third. In version 5 as many refused ones fit too.</summary>
@@ -188,7 +191,8 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         }
 
         if (record is not { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
-            || Array.Exists(record.Subscriptions, static one => one?.Filter is null))
+            || Array.Exists(record.Subscriptions, static one => one?.Filter is null)
+            || Array.Exists(record.Passes ?? [], static one => one is not { Denied: not null, Hidden: not null }))
         {
             LogUnreadable(logger, message.Sequence, stream.Settings.Name, reason);
             record = new SessionRecord { ClientId = "" };
