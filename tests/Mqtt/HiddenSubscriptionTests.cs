@@ -19,10 +19,13 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
 
     private string Allowed => $"open/{_hello.Id}";
 
-    [Fact]
-    public async Task Messages_for_other_sessions_do_not_push_its_own_out()
+    [Theory, InlineData(1), InlineData(600)]
+    public async Task Messages_for_other_sessions_do_not_push_its_own_out(int moreFilters)
     {
         using var publisher = await SubscribeAndLeaveAsync();
+        using var first = await ConnectAsync(server.Port, _hello);
+        await first.SubscribeAsync([.. Enumerable.Range(0, moreFilters).Select(number => ($"{Allowed}/{number}", 1))]);
+        await first.DisconnectAsync();
         await publisher.PublishAsync(Hidden, "command");
         await PublishAsync(publisher, "elsewhere", 3 * MaxWaiting);
         using var narrow = await ConnectAsync(server.Port, Narrow);

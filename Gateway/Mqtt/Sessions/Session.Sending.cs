@@ -556,7 +556,8 @@ internal sealed partial class Session : ILogReader
         lock (_gate)
         {
             // With very many filters, it is cheaper to read the few messages that a SUBSCRIBE has kept back together with those of other sessions.
-            var isNear = _readsLog && _index.Count > PageLength && _stores.Log.Position <= _read + PageLength;
+            // Beside a hidden subscription, those would count as having passed it.
+            var isNear = _readsLog && _index is { Count: > PageLength, HiddenCount: 0 } && _stores.Log.Position <= _read + PageLength;
             (subscriptions, missed, changeCount) = (isNear ? null : Subscriptions, _missed, _changeCount);
             after = Math.Max(_read, subscriptions?.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
         }
