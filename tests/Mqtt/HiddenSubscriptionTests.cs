@@ -134,7 +134,10 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
         public Server()
         {
             MoreMqtt = $"max_waiting: {MaxWaiting}";
-            More = """no_auth_user: all, authorization { users: [ { user: all }, { user: narrow, password: n, permissions { subscribe: "open.>" } } ] }""";
+            More = """
+                no_auth_user: all
+                authorization { timeout: 120, users: [ { user: all }, { user: narrow, password: n, permissions { subscribe: "open.>" } } ] }
+                """;
         }
     }
 }

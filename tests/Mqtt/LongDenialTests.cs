@@ -144,7 +144,7 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
             MoreMqtt = $"max_waiting: {MaxWaiting}";
             More = """
                 no_auth_user: all
-                authorization { users: [
+                authorization { timeout: 120, users: [
                   { user: all }
                   { user: no_a, password: p, permissions { subscribe { deny: "*.a" } } }
                   { user: no_b, password: p, permissions { subscribe { deny: "*.b" } } }
