@@ -92,6 +92,15 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
         await VisitAsync("all", kept);
     }
 
+    [Theory, InlineData("deep_bx", 500), InlineData("deep_x", 1500)]
+    public async Task A_refused_level_keeps_its_messages_and_holds_up_no_allowed_topic(string user, int count)
+    {
+        await SubscribeAsync("deep/+/#", "deep/b", "x");
+        var kept = await PublishAsync(count, "deep/c");
+        await VisitAsync(user, await PublishAsync(1, user == "deep_bx" ? "deep/b" : "x"));
+        await VisitAsync("all", kept);
+    }
+
     private static List<string> Of(List<string> posts, params string[] topics) => posts.FindAll(post => topics.Contains(post.Split(' ')[0]));
 
     private Hello As(string user) => _hello with { Login = user == "all" ? null : (user, "p") };
@@ -150,6 +159,8 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
                   { user: no_b, password: p, permissions { subscribe { deny: "*.b" } } }
                   { user: no_ab, password: p, permissions { subscribe { deny: ["*.a", "*.b"] } } }
                   { user: flat_no_a, password: p, permissions { subscribe { allow: "*.*", deny: "*.a" } } }
+                  { user: deep_x, password: p, permissions { subscribe: ["*.deep.*.>", "*.x"] } }
+                  { user: deep_bx, password: p, permissions { subscribe: ["*.deep.*.>", "*.deep.b", "*.x"] } }
                   { user: only_x, password: p, permissions { subscribe: "*.x" } }
                 ] }
                 """;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
@@ -38,8 +39,10 @@ internal sealed partial class Session
         }
 
         (_pass, _passRight) = (null, Right);
+
+        // A level with a wildcard is refused even if some of its topics are allowed, and these must not be skipped.
         var parents = Subscriptions.Where(static one => one is { IsParentDenied: true, Record.HasHadParent: true })
-            .Select(static one => one.Filter.Patterns[1]);
+            .Select(static one => one.Filter.Patterns[1]).Where(parent => !_passRight.Allow.Any(allowed => Wildcards.Overlap(allowed, parent)));
 
         // A pattern with a space concerns only a queue group.
         string[] denied = [.. _passRight.Deny.Where(static one => !one.Contains(' ')).Concat(parents).Except(_denied, StringComparer.Ordinal)];
