@@ -19,6 +19,8 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
 
     private string Allowed => $"open/{_hello.Id}";
 
+    private string Second => $"{Allowed}/second";
+
     [Theory, InlineData(1), InlineData(600)]
     public async Task Messages_for_other_sessions_do_not_push_its_own_out(int moreFilters)
     {
@@ -72,15 +74,45 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
     }
 
     [Fact]
-    public async Task It_does_not_hold_the_log_for_a_client_with_short_connections()
+    public async Task A_second_one_has_its_own_count_each_time_it_is_hidden()
     {
-        using var publisher = await SubscribeAndLeaveAsync();
+        using var publisher = await SubscribeAndLeaveAsync(1, Second);
+        for (var round = 0; round < 2; round++)
+        {
+            await VisitAsync(publisher, "narrow", 2 * MaxWaiting);
+            await PublishAsync(publisher, "elsewhere", 3 * MaxWaiting);
+            await VisitAsync(publisher, "narrow", 1);
+            await publisher.PublishAsync(Second, "command");
+            await PublishAsync(publisher, "elsewhere", 3 * MaxWaiting);
+            await VisitAsync(publisher, "flat", 1);
+            await ExpectCommandAsync(publisher, Narrow);
+        }
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task It_gets_what_a_deny_has_dropped_for_another_subscription(bool staysHiddenLonger)
+    {
+        using var publisher = await SubscribeAndLeaveAsync(1, $"+/{_hello.Id}");
+        await publisher.PublishAsync(Hidden, "dropped");
+        await VisitAsync(publisher, "denied", 2 * MaxWaiting);
+        await PublishAsync(publisher, "elsewhere", MaxWaiting);
+        await publisher.PublishAsync(Hidden, "command");
+        await VisitAsync(publisher, "denied", 1);
+        if (staysHiddenLonger)
+        {
+            await VisitAsync(publisher, "narrow", 1);
+        }
+
+        await ExpectCommandAsync(publisher, _hello);
+    }
+
+    [Theory, InlineData("narrow"), InlineData("flat")]
+    public async Task It_does_not_hold_the_log_for_a_client_with_short_connections(string otherUser)
+    {
+        using var publisher = await SubscribeAndLeaveAsync(1, Second);
         for (var count = 0; count < 3 * MaxWaiting; count++)
         {
-            using var narrow = await ConnectAsync(server.Port, Narrow);
-            await publisher.PublishAsync(Allowed, "allowed");
-            await narrow.TakeAsync();
-            await narrow.DisconnectAsync();
+            await VisitAsync(publisher, count % 2 == 0 ? "narrow" : otherUser, 1);
         }
 
         await WaitForLogAsync(Allowed, MaxWaiting);
@@ -111,12 +143,33 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
     }
 
     /// <summary>Returns a publisher.</summary>
-    private async Task<Wire> SubscribeAndLeaveAsync(int otherQos = 1)
+    private async Task<Wire> SubscribeAndLeaveAsync(int otherQos = 1, params string[] more)
     {
         using var client = await ConnectAsync(await server.GetPortAsync(), _hello);
-        await client.SubscribeAsync([(Hidden, 1), (Allowed, otherQos)]);
+        await client.SubscribeAsync([(Hidden, 1), (Allowed, otherQos), .. more.Select(static filter => (filter, 1))]);
         await client.DisconnectAsync();
         return await ConnectAsync(server.Port);
+    }
+
+    private async Task VisitAsync(Wire publisher, string user, int messageCount)
+    {
+        using var client = await ConnectAsync(server.Port, _hello with { Login = (user, "n") });
+        for (var count = 0; count < messageCount; count++)
+        {
+            await publisher.PublishAsync(Allowed, "allowed");
+            Assert.Equal("allowed", await client.TakeAsync());
+        }
+
+        await client.DisconnectAsync();
+    }
+
+    private async Task ExpectCommandAsync(Wire publisher, Hello hello)
+    {
+        using var back = await ConnectAsync(server.Port, hello);
+        await publisher.PublishAsync(Allowed, "new");
+        Assert.Equal("command", await back.TakeAsync());
+        Assert.Equal("new", await back.TakeAsync());
+        await back.DisconnectAsync();
     }
 
     private async Task WaitForLogAsync(string topic, int maxCount)
@@ -136,7 +189,12 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
             MoreMqtt = $"max_waiting: {MaxWaiting}";
             More = """
                 no_auth_user: all
-                authorization { timeout: 120, users: [ { user: all }, { user: narrow, password: n, permissions { subscribe: "open.>" } } ] }
+                authorization { timeout: 120, users: [
+                  { user: all }
+                  { user: narrow, password: n, permissions { subscribe: "open.>" } }
+                  { user: flat, password: n, permissions { subscribe: "open.*" } }
+                  { user: denied, password: n, permissions { subscribe { deny: "closed.>" } } }
+                ] }
                 """;
         }
     }

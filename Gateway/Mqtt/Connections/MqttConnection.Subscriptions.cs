@@ -134,7 +134,7 @@ internal sealed partial class MqttConnection
             {
                 _subscriptions.Set(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
             }
-            else if (Listen(record, out var subscription) is var refusal && refusal == ReasonCode.Success)
+            else if (Listen(record with { HiddenAt = null }, out var subscription) is var refusal && refusal == ReasonCode.Success)
             {
                 _subscriptions.Set(subscription!);
             }

@@ -30,6 +30,9 @@ internal sealed partial class Session
 
     private byte[][] _deniedPatterns = [];
 
+    /// <summary><see cref="_denied"/> together with <see cref="SessionRecord.OnceDenied"/>.</summary>
+    private string[] _everDenied;
+
     /// <summary>The right to subscribe under which this connection has withheld messages, or given them back to a shared subscription; null if none.</summary>
     private volatile SubjectPermissions? _withheldUnder;
 
@@ -82,6 +85,7 @@ internal sealed partial class Session
     private void SetDenied(IEnumerable<string> patterns, bool endsWait)
     {
         _denied = [.. patterns];
+        _everDenied = [.. _everDenied.Union(_denied, StringComparer.Ordinal)];
         _deniedPatterns = Array.ConvertAll(_denied, Encoding.UTF8.GetBytes);
         foreach (var member in _members)
         {

@@ -48,15 +48,24 @@ internal sealed partial class Session
     /// <summary>Under the lock: puts a record's position back to the hidden subscriptions. The others note in <c>Since</c> how far they have come.</summary>
     private SessionRecord KeepHidden(SessionRecord record)
     {
+        // A record at a hub has no room for notes on very many subscriptions. The hidden ones then share a count, and one that overlaps gets its own copy.
+        var hasRoom = record.Subscriptions.Length <= _stores.Sessions.MaxDeliveries;
         var hidden = (_index.HiddenCount == 0 ? [] : Subscriptions).Where(static one => one is { IsHidden: true, Record.ReadsLog: true })
-            .Select(static one => one.Record).ToDictionary(static one => one.Filter, StringComparer.Ordinal);
+            .Select(one => one.Record with { HiddenAt = hasRoom ? one.Record.HiddenAt ?? _record.PassedHidden : null })
+            .ToDictionary(static one => one.Filter, StringComparer.Ordinal);
         if (hidden.Count == 0)
         {
             return record;
         }
 
         var (position, lag) = (record.Position, (ulong)MaxHiddenLag);
-        var oldest = Math.Max(_hiddenDroppedUpTo, position > lag && _readsLog && _passedHiddenCount > MaxHiddenLag ? position - lag : 0);
+        var limit = position > lag && _readsLog ? position - lag : 0;
+        var isOver = hidden.Values.ToLookup(one => IsOverLimit(one, _passedHiddenCount));
+        var oldest = Math.Max(_hiddenDroppedUpTo, Math.Min(limit, isOver[false].Min(static one => (ulong?)one.Since) ?? limit));
+
+        // Open deliveries do not name their subscription. While one is within the limit, they go only as another one passes it.
+        var passing = isOver[true].Where(one => !IsOverLimit(one, _record.PassedHidden)).Select(static one => one.Since);
+        var oldestSent = Math.Max(_hiddenDroppedUpTo, isOver.Contains(false) ? Math.Min(limit, passing.DefaultIfEmpty().Max()) : limit);
         var since = hidden.Values.Min(static one => one.Since);
         var kept = record with
         {
@@ -69,13 +78,14 @@ internal sealed partial class Session
         };
         return oldest > since ? kept.AfterDrop() : kept;
 
-        // A record at a hub has no room for the beginnings of very many subscriptions. Without them, a hidden one that overlaps gets its own copy.
+        bool IsOverLimit(SubscriptionRecord one, long passedCount) => passedCount - (one.HiddenAt ?? 0) > MaxHiddenLag;
+
         SubscriptionRecord MoveOn(SubscriptionRecord one) => one with
         {
             Since = Math.Max(one.Since, position),
-            ServedAfter = one.Qos > 0 && record.Subscriptions.Length <= _stores.Sessions.MaxDeliveries ? one.ServedAfter ?? one.Since : null,
+            ServedAfter = one.Qos > 0 && hasRoom ? one.ServedAfter ?? one.Since : null,
         };
 
-        bool IsDropped(DeliveryRecord sent) => !sent.IsRetained && sent.Sequence <= oldest && _inFlight[sent.Id].IsHidden;
+        bool IsDropped(DeliveryRecord sent) => !sent.IsRetained && sent.Sequence <= oldestSent && _inFlight[sent.Id].IsHidden;
     }
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
@@ -92,7 +93,10 @@ internal sealed partial class Session
         var (subject, sequence) = (message.EncodeSubject(), message.Sequence);
         var passes = Array.FindAll(_passes, pass => sequence <= pass.Until && !pass.Skips(shownSubject));
         var served = Array.FindAll(_index.FindCandidates(subject).ToArray(), HasServed).ToHashSet();
-        var identifiers = served.Where(one => one.Record.Qos > 0 && one.HasClaimed(subject) && !IsUnwanted(one.Record, Key, message))
+
+        // A subscription has dropped what was denied for good, so a hidden one needs its own copy.
+        var wasDenied = _everDenied.Any(pattern => Wildcards.MatchesStored(Encoding.UTF8.GetBytes(pattern), shownSubject));
+        var identifiers = served.Where(one => !wasDenied && one.Record.Qos > 0 && one.HasClaimed(subject) && !IsUnwanted(one.Record, Key, message))
             .Select(static one => one.Record.Identifier).ToHashSet();
         return Match(_index, Key, message, isServed: one => served.Contains(one) || identifiers.Contains(one.Record.Identifier));
 
@@ -103,6 +107,8 @@ internal sealed partial class Session
     /// <summary>Under the lock: puts a record's position back to the skipped messages, and to those of hidden subscriptions.</summary>
     private SessionRecord KeepUnsent(SessionRecord record)
     {
+        var readsAgain = _index.HiddenCount > 0 || Math.Min(record.Position, _skippedAfter ?? ulong.MaxValue) < _servedUntil;
+        record = record with { OnceDenied = readsAgain && _everDenied.Except(_denied, StringComparer.Ordinal).ToArray() is [_, ..] lifted ? lifted : null };
         var passes = _skippedAfter < record.Position ? AddPass(_pass! with { Until = record.Position, Hidden = ListHidden() }) : _passes;
         if (passes.Length == 0)
         {

@@ -53,6 +53,7 @@ internal sealed partial class Session : IDisposable
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
         (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
+        _everDenied = [.. _record.Denied ?? [], .. _record.OnceDenied ?? []];
         SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny, endsWait: false);
         (_passedCount, _passedHiddenCount) = (_record.Passed, _record.PassedHidden);
         _passes = _record.Passes ?? [];

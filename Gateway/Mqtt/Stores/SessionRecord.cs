@@ -64,6 +64,9 @@ internal sealed record SessionRecord
     /// <summary>The patterns that every connection of the session was denied; null for none. Their messages are not kept for it.</summary>
     public string[]? Denied { get; init; }
 
+    /// <summary>The patterns that have left <see cref="Denied"/>, until no hidden subscription is behind the others; null for none.</summary>
+    public string[]? OnceDenied { get; init; }
+
     /// <summary>The messages that have passed since another denial first withheld one.</summary>
     public long Passed { get; init; }
 
@@ -136,6 +139,9 @@ internal sealed record SubscriptionRecord
 
     /// <summary>The first <see cref="Since"/>, if that has moved on beside a hidden subscription. The client has got the messages between the two.</summary>
     public ulong? ServedAfter { get; init; }
+
+    /// <summary><see cref="SessionRecord.PassedHidden"/> when it was hidden; null if it is not, or the record has no room for this.</summary>
+    public long? HiddenAt { get; init; }
 
     /// <summary>The sequence after which retained messages are still to be sent; null if none are.</summary>
     public ulong? RetainedAfter { get; init; }
