@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Bayou.TestKit;
+using NATS.Net;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -17,13 +18,7 @@ public sealed class OlderGatewayTests
         await using var server = new MqttServer { More = $"server_name: new\ncluster {{ name: mixed, listen: \"127.0.0.1:{routePort}\" }}" };
         var process = await server.GetAsync();
         using var gateway = new TcpClient();
-        await gateway.ConnectAsync(IPAddress.Loopback, routePort);
-        await gateway.GetStream().WriteAsync(Encoding.ASCII.GetBytes("""
-            CONNECT {"name":"OLD","cluster":"mixed","headers":true}
-            INFO {"server_id":"OLD","server_name":"old","version":"2.12.0","host":"127.0.0.1","port":1,"cluster":"mixed","bayou":{"version":"0.4.0"}}
-
-            """.ReplaceLineEndings("\r\n")));
-        await process.WaitForPageAsync("/routez", static page => page.GetProperty("num_routes").GetInt32() == 1);
+        await JoinAsync(gateway, server, routePort);
 
         using var member = await ConnectAsync(server.Port, Hello.Lasting(5));
         await member.SubscribeAsync("$share/workers/jobs", 1);
@@ -34,5 +29,51 @@ public sealed class OlderGatewayTests
         Assert.Equal(2, await CountRecordsAsync());
 
         async Task<int> CountRecordsAsync() => (await process.GetPageAsync("/mqttz")).GetProperty("sessions").GetArrayLength();
+    }
+
+    /// <summary>It would not understand a pass, and repeat all that the client has got behind the skipped messages.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task Denied_messages_are_listed_while_the_older_gateway_runs()
+    {
+        var (routePort, hello) = (FreePort.Find(), Hello.Lasting());
+        await using var server = new MqttServer
+        {
+            MoreMqtt = "max_waiting: 10",
+            More = $$"""
+                server_name: new
+                cluster { name: mixed, listen: "127.0.0.1:{{routePort}}" }
+                no_auth_user: all
+                authorization { timeout: 120, users: [ { user: all }, { user: no_a, password: p, permissions { subscribe { deny: a } } } ] }
+                """,
+        };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync("+", 2);
+        await first.DisconnectAsync();
+        using var gateway = new TcpClient();
+        await JoinAsync(gateway, server, routePort);
+
+        using var device = await ConnectAsync(server.Port, hello with { Login = ("no_a", "p") });
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync("a", "first");
+        await publisher.PublishAsync("a", "second");
+        await publisher.PublishAsync("x", "saves the session", qos: 2);
+        await device.ReceiveAsync();
+
+        await using var nats = await server.ConnectNatsAsync();
+        var sessions = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_sessions");
+        var record = await sessions.GetAsync(new() { LastBySubj = OwnStreamTests.SessionSubjectOf(hello.Id) });
+        Assert.DoesNotContain("\"passes\"", Encoding.UTF8.GetString(record.Message.Data.Span), StringComparison.Ordinal);
+    }
+
+    private static async Task JoinAsync(TcpClient gateway, MqttServer server, int routePort)
+    {
+        var process = await server.GetAsync();
+        await gateway.ConnectAsync(IPAddress.Loopback, routePort);
+        await gateway.GetStream().WriteAsync(Encoding.ASCII.GetBytes("""
+            CONNECT {"name":"OLD","cluster":"mixed","headers":true}
+            INFO {"server_id":"OLD","server_name":"old","version":"2.12.0","host":"127.0.0.1","port":1,"cluster":"mixed","bayou":{"version":"0.4.0"}}
+
+            """.ReplaceLineEndings("\r\n")));
+        await process.WaitForPageAsync("/routez", static page => page.GetProperty("num_routes").GetInt32() == 1);
     }
 }

@@ -600,7 +600,7 @@ public sealed class OwnStreamTests(SharedServer server)
         await LimitAsync(log, log.Info.State.Bytes + 1);
     }
 
-    private static string SessionSubjectOf(string clientId) =>
+    internal static string SessionSubjectOf(string clientId) =>
         "session." + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
 
     private static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>

@@ -76,6 +76,12 @@ internal sealed partial class Session
             return false;
         }
 
+        // Such a server would repeat what follows a skipped message. A session that has skipped some goes on, since it would lose them.
+        if (_skippedAfter is null && _passes.Length == 0 && !_stores.Formats.AllKnowFences())
+        {
+            return false;
+        }
+
         _passedCount = _withheldUnder is null ? 0 : _passedCount;
         (_skippedAfter, _withheldUnder) = (_skippedAfter ?? next.Message.Sequence - 1, _passRight);
         for (var count = 0; count <= next.Copies.Length; count++)
