@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as jwt from "@nats-io/jwt";
 import { wsconnect } from "@nats-io/nats-core";
 import { connect, credsAuthenticator } from "@nats-io/transport-node";
-import { Collector, run } from "./support.mjs";
+import { Collector, patiently, run } from "./support.mjs";
 
 globalThis.WebSocket ??= (await import("ws")).WebSocket;
 
@@ -40,7 +40,7 @@ async function serve(options, decide, curve) {
 
 /** Where a client is, as whom, and what it may publish. */
 async function describe(client) {
-  const { data } = (await client.request("$SYS.REQ.USER.INFO")).json();
+  const { data } = (await client.request("$SYS.REQ.USER.INFO", "", patiently)).json();
   await client.close();
   return [data.account, data.user, data.permissions?.publish?.allow];
 }

@@ -4,6 +4,9 @@ import { randomBytes } from "node:crypto";
 
 export const timeLimit = 60_000;
 
+/** Options of a request, which would otherwise give a busy server only one second. */
+export const patiently = { timeout: timeLimit };
+
 /** A name that no other run uses. */
 export const unique = (prefix) => `${prefix}-${randomBytes(6).toString("hex")}`;
 

@@ -6,7 +6,7 @@ import { Objm } from "@nats-io/obj";
 import { connect } from "@nats-io/transport-node";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
-import { once, timeLimit, range, run } from "./support.mjs";
+import { once, patiently, range, run, timeLimit } from "./support.mjs";
 
 const replicas = Number(process.env.BAYOU_REPLICAS ?? 1);
 
@@ -59,7 +59,7 @@ await run({
 
     // Under which the server has those of the other one.
     const foreign = user === "east" ? "WEST/ORDERS" : "EAST/ORDERS";
-    const ask = async (subject, body = "") => (await nc.request(`$JS.API.STREAM.${subject}`, body)).json().error.description;
+    const ask = async (subject, body = "") => (await nc.request(`$JS.API.STREAM.${subject}`, body, patiently)).json().error.description;
     assert.equal(await ask(`INFO.${foreign}`), "stream not found");
     assert.equal(await ask("CREATE.COPY", JSON.stringify({ name: "COPY", mirror: { name: foreign } })), "mirrored stream name is invalid");
   }),

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as nats from "nats";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
-import { once, timeLimit, range, run, unique } from "./support.mjs";
+import { once, patiently, range, run, timeLimit, unique } from "./support.mjs";
 
 const file = (name) => join(process.env.BAYOU_CERTIFICATES, `${name}.pem`);
 
@@ -17,7 +17,7 @@ await run({
   async requests_over_tls(port) {
     const connection = await connect(port, { certFile: file("client"), keyFile: file("client-key") });
     const service = connection.subscribe("service", { callback: (_, request) => request.respond(request.data) });
-    const answer = await connection.request("service", new TextEncoder().encode("hello"));
+    const answer = await connection.request("service", new TextEncoder().encode("hello"), patiently);
     assert.equal(new TextDecoder().decode(answer.data), "hello");
     service.unsubscribe();
     await connection.close();

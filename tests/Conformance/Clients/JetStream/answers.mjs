@@ -1,6 +1,6 @@
 // Answers of the API have all the fields that nats-server always sends: some clients take a missing number for "there is more", and ask again for ever.
 import assert from "node:assert/strict";
-import { unique } from "../support.mjs";
+import { patiently, unique } from "../support.mjs";
 import { check, stream } from "./shared.mjs";
 
 const page = ["total", "offset", "limit"];
@@ -80,7 +80,7 @@ await check({
       [`STREAM.INFO.${name}`, undefined, [...page, ...streamInfo]],
       [`STREAM.INFO.${name}`, { subjects_filter: ">" }, [...page, ...streamInfo]],
     ]);
-    for (const i of [1, 2, 3]) await nc.request(`${name}.a`, `${i}`);
+    for (const i of [1, 2, 3]) await nc.request(`${name}.a`, `${i}`, patiently);
     await compare(nc, [
       [`STREAM.INFO.${name}`, { subjects_filter: ">" }, [...page, ...streamInfo, `state.subjects`]],
       ["STREAM.NAMES", undefined, [...page, "streams"]],
@@ -123,7 +123,7 @@ await check({
     await ask(nc, `STREAM.CREATE.${name}`, { name, allow_direct: true });
     const answers = [];
     for (const body of ["", "{}", "no JSON", '{"seq":1,"last_by_subj":"a"}']) {
-      const { headers } = await nc.request(`$JS.API.DIRECT.GET.${name}`, body);
+      const { headers } = await nc.request(`$JS.API.DIRECT.GET.${name}`, body, patiently);
       answers.push(`${headers.code} ${headers.description}`);
     }
     assert.deepEqual(answers, ["408 Empty Request", "408 Empty Request", "408 Malformed Request", "408 Bad Request"]);

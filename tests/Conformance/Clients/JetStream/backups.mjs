@@ -1,7 +1,7 @@
 // Backups of streams over the API, as `nats stream backup` and `restore` make them.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { range, unique } from "../support.mjs";
+import { patiently, range, unique } from "../support.mjs";
 import { AckPolicy, check, milliseconds, refused, sequences, stream, take, texts, until, withHeaders } from "./shared.mjs";
 
 const ask = async (nc, subject, body) => (await nc.request(subject, JSON.stringify(body), { timeout: 30_000 })).json();
@@ -28,7 +28,7 @@ export async function backup(nc, name, settings = {}) {
 export async function restore(nc, name, { answer: { config, state }, chunks }) {
   const begun = await ask(nc, `$JS.API.STREAM.RESTORE.${name}`, { config, state });
   if (begun.error) return begun;
-  for (const chunk of chunks) assert.equal((await nc.request(begun.deliver_subject, chunk)).data.length, 0);
+  for (const chunk of chunks) assert.equal((await nc.request(begun.deliver_subject, chunk, patiently)).data.length, 0);
   return (await nc.request(begun.deliver_subject, "", { timeout: 30_000 })).json();
 }
 

@@ -1,7 +1,7 @@
 // Pull consumers.
 import assert from "node:assert/strict";
 import { DeliverPolicy } from "@nats-io/jetstream";
-import { range, silence } from "../support.mjs";
+import { patiently, range, silence } from "../support.mjs";
 import { AckPolicy, check, fill, milliseconds, refused, seconds, sequences, stream, take, texts, until } from "./shared.mjs";
 
 async function consumer({ js, jsm }, name, settings = {}) {
@@ -439,7 +439,7 @@ await check({
   async ack_for_a_consumer_without_acks({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 1);
     const [message] = await fetch(await consumer({ js, jsm }, name, { ack_policy: AckPolicy.None }), 1);
-    await assert.rejects(nc.request(message.msg.reply, "+ACK"), /no responders/i);
+    await assert.rejects(nc.request(message.msg.reply, "+ACK", patiently), /no responders/i);
   },
 
   async floor_of_acks_begins_before_the_start({ js, jsm }) {

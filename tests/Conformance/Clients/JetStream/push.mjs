@@ -1,7 +1,7 @@
 // Push consumers.
 import assert from "node:assert/strict";
 import { DeliverPolicy } from "@nats-io/jetstream";
-import { range, unique } from "../support.mjs";
+import { patiently, range, unique } from "../support.mjs";
 import { AckPolicy, check, fill, milliseconds, refused, seconds, sequences, stream, take, texts, until } from "./shared.mjs";
 
 async function consumer({ js, jsm }, name, settings = {}) {
@@ -72,7 +72,8 @@ await check({
     // As clients do that do not say whether the consumer is to be new.
     const create = async (deliver_subject) => {
       const config = { durable_name: "p", ack_policy: AckPolicy.Explicit, deliver_group: "workers", deliver_subject };
-      const { error, config: made } = (await nc.request(`$JS.API.CONSUMER.DURABLE.CREATE.${name}.p`, JSON.stringify({ stream_name: name, config }))).json();
+      const body = JSON.stringify({ stream_name: name, config });
+      const { error, config: made } = (await nc.request(`$JS.API.CONSUMER.DURABLE.CREATE.${name}.p`, body, patiently)).json();
       return error ? `${error.err_code} ${error.description}` : made.deliver_subject;
     };
     const outcomes = await Promise.all(subjects.map(create));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { headers } from "@nats-io/transport-node";
 import { DiscardPolicy, RetentionPolicy, StorageType } from "@nats-io/jetstream";
-import { range, unique } from "../support.mjs";
+import { patiently, range, unique } from "../support.mjs";
 import { check, fill, milliseconds, refused, seconds, stream, take, texts, until } from "./shared.mjs";
 
 const stored = async (jsm, name) => {
@@ -133,7 +133,7 @@ await check({
     assert.equal((await jsm.streams.getMessage(name, { last_by_subj: `${name}.*` })).seq, 6);
 
     // The request that the client has no method for: the next of a subject from a sequence on.
-    const ask = async (body) => (await nc.request(`$JS.API.STREAM.MSG.GET.${name}`, JSON.stringify(body))).json();
+    const ask = async (body) => (await nc.request(`$JS.API.STREAM.MSG.GET.${name}`, JSON.stringify(body), patiently)).json();
     assert.equal((await ask({ next_by_subj: `${name}.b` })).message.seq, 2);
     assert.equal((await ask({ seq: 3, next_by_subj: `${name}.b` })).message.seq, 5);
     assert.equal((await ask({ seq: 6, next_by_subj: `${name}.b` })).error.err_code, 10037);
@@ -245,7 +245,7 @@ await check({
     assert.deepEqual(await get({ seq: 3, next_by_subj: `${name}.b` }), [5, `${name}.b`, "5"]);
     assert.equal(await get({ seq: 99 }), null);
     assert.equal(await get({ last_by_subj: `${name}.none` }), null);
-    const raw = await nc.request(`$JS.API.DIRECT.GET.${name}.${name}.c`);
+    const raw = await nc.request(`$JS.API.DIRECT.GET.${name}.${name}.c`, "", patiently);
     assert.deepEqual([raw.headers.get("Nats-Stream"), raw.headers.get("Nats-Sequence"), raw.string()], [name, "9", "9"]);
     const closed = await stream({ js, jsm }, 1);
     await assert.rejects(jsm.direct.getMessage(closed, { seq: 1 }), /no.responders|503/i);
