@@ -146,6 +146,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
 
         // The advice, word for word. The letter that has waited is then stored, and dropping it asks.
         await RunAsync(status.Split('"').Single(static part => part.StartsWith("bayou stream purge", StringComparison.Ordinal))["bayou ".Length..]);
+        await UntilAsync("consumer dead-letters APP/JOBS worker", "To send one again");
         await UntilAsync("cluster status", "stream APP/FAILED holds 1 dead letter");
         Assert.StartsWith("This would drop 1 dead letter", await RunAsync("consumer drop APP/JOBS worker --all", "n", 1), StringComparison.Ordinal);
     }
