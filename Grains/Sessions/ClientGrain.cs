@@ -64,7 +64,7 @@ public sealed partial class ClientGrain(
     {
         if (State.IsOpen)
         {
-            // A cluster that was restored or begun anew lacks the subscriptions, and the end of the session is the only way to tell the client.
+            // A cluster that was restored or founded again lacks the subscriptions, and the end of the session is the only way to tell the client.
             _isEnding = State.Cluster is { } cluster && cluster != host.Cluster;
             StartHeartbeats();
             if (!_isEnding)

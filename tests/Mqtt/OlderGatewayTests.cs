@@ -31,7 +31,7 @@ public sealed class OlderGatewayTests
         async Task<int> CountRecordsAsync() => (await process.GetPageAsync("/mqttz")).GetProperty("sessions").GetArrayLength();
     }
 
-    /// <summary>It would not understand a pass, and repeat all that the client has got behind the skipped messages.</summary>
+    /// <summary>That gateway would not understand a pass, and repeat all that the client has got behind the skipped messages.</summary>
     [Fact, Trait("Stage", "extended")]
     public async Task Denied_messages_are_listed_while_the_older_gateway_runs()
     {

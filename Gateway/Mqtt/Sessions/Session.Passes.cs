@@ -22,7 +22,7 @@ internal sealed partial class Session
     /// <summary>No earlier connection has sent a message beyond this sequence and the stored position.</summary>
     private readonly ulong _servedUntil;
 
-    /// <summary>What this connection may skip; null without a new denial. It does not change once skipping has begun.</summary>
+    /// <summary>The topics that this connection may skip; null without a new denial. It does not change once skipping has begun.</summary>
     private PassRecord? _pass;
 
     /// <summary>The right to subscribe from which <see cref="_pass"/> was made.</summary>

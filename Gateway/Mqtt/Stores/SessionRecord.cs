@@ -73,7 +73,7 @@ internal sealed record SessionRecord
     /// <summary>The messages that the session has read from the log since a subscription was hidden; 0 while none is.</summary>
     public long PassedHidden { get; init; }
 
-    /// <summary>What connections have read beyond <see cref="Position"/>, where a new denial holds that; null for nothing.</summary>
+    /// <summary>The ranges that connections have read beyond <see cref="Position"/>, where a new denial holds that; null for nothing.</summary>
     public PassRecord[]? Passes { get; init; }
 
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>

@@ -35,7 +35,7 @@ internal sealed class SteadyConsumer(ClusterNode gateway, string stream) : IAsyn
         _stopping.Dispose();
     }
 
-    /// <summary>Begins anew after each change of leader. NATS.Net itself would pull again only when it misses heartbeats.</summary>
+    /// <summary>Begins again after each change of leader. NATS.Net itself would pull again only when it misses heartbeats.</summary>
     private async Task ConsumeAsync(INatsJSConsumer consumer)
     {
         while (!_stopping.IsCancellationRequested)

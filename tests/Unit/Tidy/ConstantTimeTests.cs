@@ -43,6 +43,7 @@ public sealed partial class ConstantTimeTests
             DeadLetterEndpoints.LongestWork DirectGets.LongestWait HomeCalls.LongestHold JetStreamReceivers.LongestWait LiveStreamMigrationFinish.CatchUpTime
             LiveStreamMigrationFinish.QuietTime MqttConnection.LongestLeft PublishBacklog.Timeout RestoreAdministration.TimeLimit
             StanDeliveries.LongestWait StreamRestores.TimeLimit StreamingConnection.Silence SubscriptionPlan.FirstPark SubscriptionPlan.LongestPark
+            PassedPulls.Grace
             """,
         ["limits of an orderly stop"] = """
             LeaderJobs.StopTime SiloDeliveries.EndTimeout
@@ -64,6 +65,7 @@ public sealed partial class ConstantTimeTests
             ProgressReporter.RemovalDelay PublishBacklog.WarningInterval QuotaTrackers.Interval ReplicaHost.LateReportPause ReplicaHost.SealDelay
             Session.SaveDelay StreamSnapshots.Pause StreamTimers.RetryPause SuperCluster.Interval Sweeper.PurgeTime TimerTurns.ExpiryGrace
             PublishAdmission.RefusalMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
+            PassedPulls.RoutinePause PassedPulls.Tick
             """,
     };
 
