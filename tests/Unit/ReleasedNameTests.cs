@@ -55,7 +55,7 @@ public sealed class ReleasedNameTests
             Bayou.Grains.Sessions.ConnIdState, Bayou.Grains
               Client
             Bayou.Grains.Sessions.SessionState, Bayou.Grains
-              AckInboxes Channels ConnId ConnIdHex Epoch HeartbeatInbox IsOpen Leftovers PingInterval PingMaxOut Protocol User Wildcards
+              AckInboxes Channels Cluster ConnId ConnIdHex Epoch HeartbeatInbox IsOpen Leftovers PingInterval PingMaxOut Protocol User Wildcards
             Bayou.Grains.Sessions.WildcardSubscription, Bayou.Grains
               BegunAt JoinedTo Pattern Request
             NewOnly=0 LastReceived=1 TimeDeltaStart=2 SequenceStart=3 First=4
