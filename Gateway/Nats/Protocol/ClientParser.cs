@@ -68,26 +68,8 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
             return false;
         }
 
-        var subjectEnd = FindWordEnd(input, SubjectStart);
-        if (subjectEnd == SubjectStart || subjectEnd == input.Length || input[subjectEnd] != (byte)' ')
-        {
-            return false;
-        }
-
-        var (sizeStart, lineEnd) = (subjectEnd + 1, FindWordEnd(input, subjectEnd + 1));
-        var replyTo = input[sizeStart..lineEnd];
-        if (lineEnd < input.Length && input[lineEnd] == (byte)' ')
-        {
-            (sizeStart, lineEnd) = (lineEnd + 1, FindWordEnd(input, lineEnd + 1));
-        }
-        else
-        {
-            replyTo = default;
-        }
-
-        var digits = input[sizeStart..lineEnd];
-        if (!TryParseSize(digits, out var size) || size > maxPayloadBytes || size > input.Length - lineEnd - 4
-            || lineEnd - SubjectStart > maxControlLineBytes || !IsLineEnd(input, lineEnd) || !IsLineEnd(input, lineEnd + 2 + size))
+        if (!TryReadPlain(input, SubjectStart, out var subject, out var replyTo, out var digits, out var lineEnd, out var size)
+            || size > maxPayloadBytes || lineEnd - SubjectStart > maxControlLineBytes)
         {
             return false;
         }
@@ -96,15 +78,12 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
         length = lineEnd + size + 4;
         error = handler.OnPublish(new PublishCommand
         {
-            Subject = input[SubjectStart..subjectEnd],
+            Subject = subject,
             ReplyTo = replyTo,
             TotalSizeDigits = digits,
             Payload = input.Slice(lineEnd + 2, size),
         });
         return true;
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        static bool IsLineEnd(ReadOnlySpan<byte> input, int place) => input[place] == (byte)'\r' && input[place + 1] == (byte)'\n';
     }
 
     private ParseStatus ParseOne(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)

@@ -124,6 +124,46 @@ internal static class ControlLine
         return ParseStatus.Complete;
     }
 
+    /// <summary>Reads <c>subject [reply] size</c> with single spaces and a CRLF. False for another spelling, or if the body is not all there.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryReadPlain(
+        ReadOnlySpan<byte> input, int start,
+        out ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> replyTo, out ReadOnlySpan<byte> digits, out int lineEnd, out int size)
+    {
+        subject = replyTo = digits = default;
+        size = 0;
+        if (!TryFindBlank(input, start, out lineEnd))
+        {
+            return false;
+        }
+
+        subject = input[start..lineEnd];
+        start = lineEnd + 1;
+        lineEnd = FindWordEnd(input, start);
+
+        // The reply may be empty: some clients write its space anyway.
+        if (lineEnd < input.Length && input[lineEnd] == (byte)' ')
+        {
+            replyTo = input[start..lineEnd];
+            start = lineEnd + 1;
+            lineEnd = FindWordEnd(input, start);
+        }
+
+        digits = input[start..lineEnd];
+        return TryParseSize(digits, out size) && size <= input.Length - lineEnd - 4 && IsLineEnd(input, lineEnd) && IsLineEnd(input, lineEnd + 2 + size);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        static bool IsLineEnd(ReadOnlySpan<byte> input, int place) => input[place] == (byte)'\r' && input[place + 1] == (byte)'\n';
+    }
+
+    /// <summary>Whether a word begins at a place and ends with a space.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryFindBlank(ReadOnlySpan<byte> input, int start, out int end)
+    {
+        end = FindWordEnd(input, start);
+        return end > start && end < input.Length && input[end] == (byte)' ';
+    }
+
     /// <summary>The first space or control character from a place on, or the end. Subjects and inboxes are long, so it skips 16 bytes at a time.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int FindWordEnd(ReadOnlySpan<byte> input, int place)

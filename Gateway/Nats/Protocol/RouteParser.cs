@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using static Bayou.Gateway.Protocol.ControlLine;
 
 namespace Bayou.Gateway.Protocol;
@@ -34,7 +35,9 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         error = ProtocolError.None;
         while (consumed < input.Length)
         {
-            var status = ParseOne(input[consumed..], ref handler, out var length, out error);
+            var status = !TryParsePlainMessage(input[consumed..], ref handler, out var length, out error)
+                ? ParseOne(input[consumed..], ref handler, out length, out error)
+                : error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
             if (status != ParseStatus.Complete)
             {
                 needed = length;
@@ -45,6 +48,40 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         }
 
         return ParseStatus.Complete;
+    }
+
+    /// <summary>
+    /// Parses a whole message without headers and queue groups, in the one spelling that servers use. All else is left to <see cref="ParseOne"/>.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryParsePlainMessage(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)
+    {
+        const int LineStart = 5;
+        (length, error) = (0, ProtocolError.None);
+        if (input is not [var first, (byte)'M', (byte)'S', (byte)'G', (byte)' ', ..] || first != (isOfLeaf ? 'L' : 'R') || handler.IsConnectRequired)
+        {
+            return false;
+        }
+
+        var accountEnd = LineStart;
+        if ((!isOfLeaf && !TryFindBlank(input, LineStart, out accountEnd))
+            || !TryReadPlain(input, isOfLeaf ? LineStart : accountEnd + 1, out var subject, out var replyTo, out var digits, out var lineEnd, out var size)
+            || size > maxPayloadBytes || lineEnd - LineStart > maxControlLineBytes)
+        {
+            return false;
+        }
+
+        handler.OnControlLine(isOfLeaf ? "lmsg"u8 : "rmsg"u8, input[LineStart..lineEnd]);
+        length = lineEnd + size + 4;
+        error = handler.OnMessage(new RouteMessageCommand
+        {
+            Account = input[LineStart..accountEnd],
+            Subject = subject,
+            ReplyTo = replyTo,
+            TotalSizeDigits = digits,
+            Payload = input.Slice(lineEnd + 2, size),
+        });
+        return true;
     }
 
     private ParseStatus ParseOne(ReadOnlySpan<byte> input, ref THandler handler, out int length, out ProtocolError error)
