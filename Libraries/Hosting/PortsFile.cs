@@ -20,6 +20,9 @@ internal static class PortsFile
     public static void Write(string directory, GatewayEndpoints endpoints, GatewayOptions options, INetwork network) =>
         File.WriteAllText(PathIn(directory), Describe(endpoints, options, network));
 
+    /// <summary>Throws if the file could not be written. It tries another name, since programs wait for the file to appear.</summary>
+    public static void RequireWritable(string directory) => File.Create(PathIn(directory) + ".trial", bufferSize: 1, FileOptions.DeleteOnClose).Dispose();
+
     /// <summary>Deletes the file, unless its directory has gone.</summary>
     public static void Delete(string directory)
     {

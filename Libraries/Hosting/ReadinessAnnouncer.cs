@@ -4,7 +4,6 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
-using Bayou.Records.Network;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -18,7 +17,6 @@ internal sealed class ReadinessAnnouncer(
     ServerOptions options,
     ServerIdentity identity,
     GatewayEndpoints endpoints,
-    INetwork network,
     IHostApplicationLifetime application,
     ConfigReloader reloader,
     ILoggerFactory loggers,
@@ -137,16 +135,7 @@ internal sealed class ReadinessAnnouncer(
             ServerLog.ListeningForDashboard(_server, options.Gateway.DashboardTls is null ? "http" : "https", dashboard);
         }
 
-        if (options.PidFile is { } pidFile)
-        {
-            PidFile.Write(pidFile);
-        }
-
-        if (options.PortsFileDirectory is { } directory)
-        {
-            PortsFile.Write(directory, endpoints, options.Gateway, network);
-        }
-
+        reloader.WriteProcessFiles();
         ServerLog.ServerReady(_server);
     }
 }

@@ -19,6 +19,7 @@ internal sealed class ConfigReloader(
     private readonly Lock _gate = new();
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
     private ServerOptions _options = source.Options;
+    private bool _isListening;
 
     /// <summary>The options that were loaded last.</summary>
     public ServerOptions Options => Volatile.Read(ref _options);
@@ -43,6 +44,24 @@ internal sealed class ConfigReloader(
         }
     }
 
+    /// <summary>Writes the pid file and the ports file once all ports are open. A reload may have moved them before.</summary>
+    public void WriteProcessFiles()
+    {
+        lock (_gate)
+        {
+            _isListening = true;
+            if (_options.PidFile is { } pidFile)
+            {
+                PidFile.Write(pidFile);
+            }
+
+            if (_options.PortsFileDirectory is { } directory)
+            {
+                PortsFile.Write(directory, endpoints, _options.Gateway, network);
+            }
+        }
+    }
+
     private string? Apply(LoadResult loaded)
     {
         var plan = loaded.Options is { } options ? ReloadPlan.Of(_options, options) : null;
@@ -60,7 +79,14 @@ internal sealed class ConfigReloader(
 
         if (next.PortsFileDirectory is { } directory && directory != _options.PortsFileDirectory)
         {
-            PortsFile.Write(directory, endpoints, next.Gateway, network);
+            if (_isListening)
+            {
+                PortsFile.Write(directory, endpoints, next.Gateway, network);
+            }
+            else
+            {
+                PortsFile.RequireWritable(directory);
+            }
         }
 
         if (next.PidFile is { } pidFile && pidFile != _options.PidFile)

@@ -112,6 +112,31 @@ public sealed class TakeoverTests
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task Reload_during_a_takeover_moves_the_ports_file_and_the_pid_file()
+    {
+        using var site = new Site();
+        using var before = new TemporaryDirectory();
+        using var after = new TemporaryDirectory();
+        await (await FillAsync(site, count: 1)).DisposeAsync();
+        Configure(before);
+        await using var held = File.Open(Path.Combine(site.Store, "LOCK"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
+        await using var standby = site.BeginBayou();
+        await standby.WaitForLogAsync("Standby of group pair");
+        Configure(after);
+        standby.Reload();
+
+        await held.DisposeAsync();
+        await standby.WaitForLogAsync("Streaming Server is ready");
+        Assert.Contains("Reloaded", await standby.WaitForLogAsync("server configuration"), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(before.Path, "*.ports"));
+        Assert.Equal([".pid", ".ports"], Directory.GetFiles(after.Path).Select(Path.GetExtension).Order(StringComparer.Ordinal));
+
+        void Configure(TemporaryDirectory files) =>
+            site.Configure(more: $"streaming {{ ft_group: pair }}, ports_file_dir: '{files.Path}', pid_file: '{files.File("server.pid")}'");
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Takeover_whose_note_cannot_be_synced_leaves_no_store()
     {
         using var site = new Site();
