@@ -45,6 +45,7 @@ if (WindowsServiceHelpers.IsWindowsService())
 }
 
 SignalDisposition.HeedInterrupts();
+SignalRelay.BridgeRestarts();
 Warmup.Begin();
 var loaded = ServerConfiguration.Load(args, environment);
 Console.Out.Write(loaded.Output);

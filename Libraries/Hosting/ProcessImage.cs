@@ -13,6 +13,9 @@ internal static partial class ProcessImage
 
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Runs just before the program is replaced; not on Windows. Null in a program that embeds the server, whose signals are its own.</summary>
+    public static Action? BeforeReplacing { get; set; }
+
     /// <summary>
     /// Replaces the running program with a fresh start of it, with the same arguments and <paramref name="more"/>. The process keeps its id, so a supervisor
     /// does not notice. For the data it is a kill and a start. Returns only if the system refuses, with the reason.
@@ -27,6 +30,8 @@ internal static partial class ProcessImage
         var arguments = OperatingSystem.IsLinux()
             ? File.ReadAllText("/proc/self/cmdline", Encoding.UTF8).Split('\0')[..^1]
             : [Environment.ProcessPath!, .. ArgumentsFor(Environment.ProcessPath!, Environment.GetCommandLineArgs())];
+
+        BeforeReplacing?.Invoke();
 
         // Executed by its path, so that a program file that was replaced meanwhile is picked up.
         _ = Execute(Environment.ProcessPath ?? "/proc/self/exe", [.. arguments, .. more, null]);

@@ -24,11 +24,29 @@ internal static partial class SignalDisposition
         }
     }
 
-    /// <summary>Resets an ignored signal to its default. Call before registering a .NET handler for it.</summary>
-    public static void Heed(int signal)
+    /// <summary>
+    /// Call before registering a .NET handler. An ignored signal gets a C function without effect as its handler, since with the default it would end the
+    /// process until the registration is done.
+    /// </summary>
+    public static void PrepareForHandler(int signal)
+    {
+        if (IsIgnored(signal))
+        {
+            SetHandler(signal, NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out var harmless) ? harmless : Default);
+        }
+    }
+
+    public static void Ignore(int signal) => SetHandler(signal, Ignored);
+
+    public static bool IsIgnored(int signal)
     {
         Span<nint> action = stackalloc nint[ActionFieldCount];
-        if (GetAction(signal, 0, ref action[0]) == 0 && action[0] == Ignored)
+        return GetAction(signal, 0, ref action[0]) == 0 && action[0] == Ignored;
+    }
+
+    private static void Heed(int signal)
+    {
+        if (IsIgnored(signal))
         {
             SetHandler(signal, Default);
         }

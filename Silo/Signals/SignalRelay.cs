@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Bayou.Hosting;
 
 namespace Bayou.Silo.Signals;
 
@@ -10,6 +11,28 @@ internal static class SignalRelay
 {
     private static readonly Lock Gate = new();
     private static readonly Dictionary<PosixSignal, Line> Lines = [];
+
+    /// <summary>
+    /// Keeps a reload or a rotation of the log from ending a server that restarts itself. Handlers end with the old program, but an ignored signal stays
+    /// ignored. Call before the configuration is read and the log is opened: earlier signals then ask for nothing, and later ones wait for the host.
+    /// </summary>
+    public static void BridgeRestarts()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        PosixSignal[] signals = [ServerSignal.Reload, ServerSignal.Reopen];
+        ProcessImage.BeforeReplacing = () => Array.ForEach(signals, static signal => SignalDisposition.Ignore(ServerSignal.NumberOf(signal)));
+        foreach (var signal in signals)
+        {
+            if (SignalDisposition.IsIgnored(ServerSignal.NumberOf(signal)))
+            {
+                Direct(signal, act: null);
+            }
+        }
+    }
 
     /// <summary>Calls <paramref name="act"/> for each such signal from now on, and at once if one is waiting. Null makes them wait.</summary>
     public static void Direct(PosixSignal signal, Action? act)
@@ -37,7 +60,7 @@ internal static class SignalRelay
         {
             if (!OperatingSystem.IsWindows())
             {
-                SignalDisposition.Heed(ServerSignal.NumberOf(signal));
+                SignalDisposition.PrepareForHandler(ServerSignal.NumberOf(signal));
             }
 
             Registration = PosixSignalRegistration.Create(signal, OnSignal);

@@ -7,6 +7,7 @@ public enum ProcessSignal
     HangUp = 1,
     Interrupt = 2,
     Kill = 9,
+    Reopen = 10,
     LameDuck = 12,
     Terminate = 15,
     Continue = 18,

@@ -65,6 +65,27 @@ public sealed class StreamReloadTests : IDisposable
         Assert.Equal(0, await server.StopAsync());
     }
 
+    [Theory]
+    [InlineData(ProcessSignal.HangUp)]
+    [InlineData(ProcessSignal.Reopen)]
+    public async Task Signals_during_a_restart_do_not_end_the_server(ProcessSignal signal)
+    {
+        await using var server = await StartAsync("jetstream: on");
+        var (begun, ready) = (server.WaitForNewLogAsync("Starting bayou"), server.WaitForNewLogAsync("Streaming Server is ready"));
+        await ReloadAsync(server, "", "Shutting down");
+        while (server.TrySend(signal) && !begun.IsCompleted)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), TestContext.Current.CancellationToken);
+        }
+
+        Assert.True(server.IsRunning, server.Log);
+        await ready;
+        await File.WriteAllTextAsync(Path, "max_payload: 6000", TestContext.Current.CancellationToken);
+        server.Reload();
+        await server.WaitForLogAsync("max_payload = 6000");
+        Assert.Equal(0, await server.StopAsync());
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private async Task<ServerProcess> StartAsync(string configuration)

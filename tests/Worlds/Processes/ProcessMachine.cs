@@ -128,8 +128,8 @@ internal sealed class ProcessMachine : IMachine
 
     private Task EndAsync(params ReadOnlySpan<ProcessSignal> signals)
     {
-        // The runtime catches SIGTERM before the server does. The server's handler of SIGHUP comes after that of SIGTERM.
-        _mustEndWell = signals[0] == ProcessSignal.Terminate && (_isToldToEnd ? _mustEndWell : _server?.Handles(ProcessSignal.HangUp) == true);
+        // The runtime catches SIGTERM before the server does. The server's handler of SIGUSR2 comes after that of SIGTERM.
+        _mustEndWell = signals[0] == ProcessSignal.Terminate && (_isToldToEnd ? _mustEndWell : _server?.Handles(ProcessSignal.LameDuck) == true);
 
         // A server that has died a moment ago is still reported.
         foreach (var signal in signals)
