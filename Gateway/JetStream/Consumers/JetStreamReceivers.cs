@@ -167,7 +167,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public void OnMessage(in PublishedMessage message)
         {
-            if (!message.IsOwnOutput && _answered.TrySetResult())
+            if (!message.IsOwnOutput && !message.IsFromStream && _answered.TrySetResult())
             {
                 _onAnswer(Utf8Parser.TryParse(HeaderBlock.Find(message.Headers, "Nats-Last-Stream"u8), out ulong last, out _) ? last : 0);
             }

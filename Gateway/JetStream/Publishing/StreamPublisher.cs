@@ -33,6 +33,8 @@ internal sealed partial class StreamPublisher(
 
     public bool IsReceiver => true;
 
+    public bool IsSilent => _rules.Config.NoAck;
+
     /// <summary>Whether the stream's account has a limit for what it stores.</summary>
     public Func<bool> HasQuota { get; init; } = static () => false;
 
@@ -54,6 +56,10 @@ internal sealed partial class StreamPublisher(
         if (StreamingConnection.IsReplyForOthers(message))
         {
             TakeOrHold(message with { ReplyTo = default });
+        }
+        else if (message.HasSpentHeaders)
+        {
+            TakeOrHold(DeniedSubjects.HasOne(message) ? DeniedSubjects.Drop(message.WithoutSpentHeaders()) : message.WithoutSpentHeaders());
         }
         else if (DeniedSubjects.HasOne(message))
         {

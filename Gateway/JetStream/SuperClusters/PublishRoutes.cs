@@ -164,6 +164,8 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
         public bool IsReceiver => true;
 
+        public bool IsSilent => route.Entry.NoAck;
+
         public void OnMessage(in PublishedMessage message)
         {
             foreach (var subject in hops == 0 ? route.Preferred : [])

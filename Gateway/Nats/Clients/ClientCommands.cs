@@ -228,13 +228,13 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return ProtocolError.None;
     }
 
-    /// <summary>Refuses the message, and returns true, if the client may not publish to its subject or its reply subject is reserved for servers.</summary>
+    /// <summary>Refuses the message, and returns true, if the client may not publish to its subject or may not name its reply subject.</summary>
     private bool RefusePublish(in PublishCommand command)
     {
         var isForbidden = SubjectRules.IsReservedForServers(command.Subject)
             || (Connection.Permissions is { } permissions && !permissions.AllowPublish(command.Subject)
                 && !Connection.Account.Router.Tree.IsMapped(command.Subject));
-        if (!isForbidden && !SubjectRules.IsReservedReply(command.ReplyTo))
+        if (!isForbidden && !SubjectRules.IsReservedReply(command.ReplyTo) && (Connection.Permissions is null || MayNameReply(command)))
         {
             return false;
         }
@@ -250,6 +250,18 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
         return true;
     }
+
+    /// <summary>
+    /// The server answers with all rights, so a restricted user must not aim it at a stream to which it may not publish: the answer could replace a key's
+    /// value. The usual inboxes pass without a lookup. A client that answers does so with its own rights.
+    /// </summary>
+    private bool MayNameReply(in PublishCommand command) =>
+        command.ReplyTo.IsEmpty || command.ReplyTo.StartsWith("_INBOX"u8) || command.ReplyTo.StartsWith("_STAN.acks."u8)
+        || !Array.Exists(Connection.Dispatcher.Match(command.ReplyTo).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false })
+        || Connection.Permissions?.Grants(command.ReplyTo) != false || !IsAnsweredByServer(command.Subject);
+
+    private bool IsAnsweredByServer(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8)
+        || Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsSilent: false });
 
     private void AcknowledgeIfVerbose()
     {

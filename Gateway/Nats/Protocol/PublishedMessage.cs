@@ -28,10 +28,20 @@ public readonly ref struct PublishedMessage
     public bool IsOwnOutput => Publisher is null && Right != RequestRight.OwnAccount && !(Right == RequestRight.OtherAccounts && IsImported);
 
     /// <summary>
-    /// Whether the server's services may take it as a request or an ack. Another server does not say what is its own output, so its deliveries, statuses and
-    /// chunks of snapshots are known by their form.
+    /// Whether a server has read it from a stream: a delivery, a republished message or the answer to a direct get. Another server does not say so, and its
+    /// messages are known by their form.
     /// </summary>
-    public bool MayBeRequest => !IsOwnOutput && StoredSubject.IsEmpty
+    public bool IsFromStream => !StoredSubject.IsEmpty
+        || (!Headers.IsEmpty && ReplyTo.IsEmpty && Publisher is not { Kind: ConnectionKind.Client } && !HeaderBlock.Find(Headers, "Nats-Stream"u8).IsEmpty);
+
+    /// <summary>Whether it comes from a stream with headers by which another stream would remove or schedule messages.</summary>
+    public bool HasSpentHeaders => !Headers.IsEmpty && IsFromStream && (Headers.IndexOf("\nNats-Rollup:"u8) >= 0 || Headers.IndexOf("\nNats-Schedule"u8) >= 0);
+
+    /// <summary>
+    /// Whether the server's services may take it as a request or an ack. Another server does not say what is its own output, so its statuses and chunks of
+    /// snapshots are known by their form.
+    /// </summary>
+    public bool MayBeRequest => !IsOwnOutput && !IsFromStream
         && (ReplyTo.IsEmpty || !(ReplyTo.StartsWith("$JS.ACK."u8) || ReplyTo.StartsWith("$JS.SNAPSHOT.ACK."u8))) && !HeaderBlock.HasStatusCode(Headers);
 
     /// <summary>A header block that names the sender, as far as this account may know it.</summary>
@@ -63,6 +73,10 @@ public readonly ref struct PublishedMessage
 
     /// <summary>Decimal length of headers and payload as the publisher wrote it.</summary>
     internal ReadOnlySpan<byte> TotalSizeDigits { get; init; }
+
+    /// <summary>The message as a stream may take it. Its publisher had the right to roll up and to schedule in its first stream only.</summary>
+    public PublishedMessage WithoutSpentHeaders() =>
+        this with { Headers = HeaderBlock.WithoutStatus(HeaderBlock.Rewrite(Headers, "", "Nats-Rollup:", "Nats-Schedule")) };
 
     /// <summary>The same message under another subject.</summary>
     internal PublishedMessage As(ReadOnlySpan<byte> subject) => new()

@@ -89,13 +89,16 @@ internal sealed class ImportCaptures
     {
         public bool IsReceiver => stream.IsReceiver;
 
+        public bool IsSilent => true;
+
         public void OnMessage(in PublishedMessage message)
         {
             if (!message.IsImported && import.TryBring(message.Subject, out var subject))
             {
+                var brought = message.HasSpentHeaders ? message.WithoutSpentHeaders().As(subject) : message.As(subject);
+
                 // The exporter chooses the reply subject and the subject that a consumer's delivery shows. Neither may take effect in the importing account.
-                stream.OnMessage(
-                    message.As(subject) with { ReplyTo = default, StoredSubject = default, IsImported = true, IsCaptured = true, IsAnonymous = true });
+                stream.OnMessage(brought with { ReplyTo = default, StoredSubject = default, IsImported = true, IsCaptured = true, IsAnonymous = true });
             }
         }
 

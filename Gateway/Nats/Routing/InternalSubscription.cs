@@ -61,6 +61,9 @@ public interface IInternalSubscriber
     /// <summary>Whether consumers treat this subscriber like a client that waits for messages. Default false.</summary>
     bool IsReceiver => false;
 
+    /// <summary>Whether it never answers, like a stream that records the requests and replies of others. Default false.</summary>
+    bool IsSilent => false;
+
     /// <summary>Takes one message. Its spans are valid only during the call.</summary>
     void OnMessage(in PublishedMessage message);
 
