@@ -40,6 +40,18 @@ internal sealed class PassedPulls(IGrainFactory grains, ChannelClient channels, 
     private readonly long _start = time.GetTimestamp();
     private volatile bool _isWatching;
 
+    /// <summary>The consumers and pulls that take memory, for tests.</summary>
+    internal (int Consumers, int Pulls) Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return (_watches.Count, _watches.Values.Sum(static watch => watch.Pulls.Count));
+            }
+        }
+    }
+
     private TimeSpan Now => time.GetElapsedTime(_start);
 
     /// <inheritdoc cref="ChannelClient.PullAsync"/>
