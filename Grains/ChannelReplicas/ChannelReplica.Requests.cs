@@ -18,6 +18,9 @@ namespace Bayou.Grains.ChannelReplicas;
 /// <summary>The requests that grains, deliveries and gateways make of a channel from their own threads.</summary>
 public sealed partial class ChannelReplica : IChannelPort, IChannelView
 {
+    /// <summary>Volatile consumers whose notes may yet be applied. Each takes the next number then.</summary>
+    private int _comingNotes;
+
     /// <summary>Sequence of the oldest message; one more than <see cref="LastSequence"/> when there is none. Any thread.</summary>
     public ulong FirstSequence => Committed.FirstSequence;
 
@@ -345,6 +348,12 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
 
     /// <inheritdoc cref="ChannelTrims.PurgeAsync"/>
     internal Task<bool> PurgeAsync(ulong before) => Trims.PurgeAsync(before);
+
+    /// <summary>The first number for a new subscription or consumer that no note can take before its proposal is applied. On the channel's worker.</summary>
+    internal ulong FindFreeNumber(ChannelStateMachine machine) => machine.NextNumber + (ulong)Volatile.Read(ref _comingNotes);
+
+    /// <summary>Counts the note of a volatile consumer from the request that creates it, beside which no other chooses a number, until it has ended.</summary>
+    internal void CountComingNotes(int change) => Interlocked.Add(ref _comingNotes, change);
 
     /// <inheritdoc cref="ChannelTrims.ProposeSubscriptionAsync"/>
     internal Task ProposeSubscriptionAsync(SubscriptionRecord subscription) => Trims.ProposeSubscriptionAsync(subscription);

@@ -399,6 +399,12 @@ public sealed class ChannelStateMachine
             Claim(member.Id);
         }
 
+        // A released leader may have chosen a number that a note took first. The volatile consumer runs without its note.
+        if (record.Consumer is not null && _consumers.Find(record.Number) is { Consumer.IsVolatile: true })
+        {
+            _consumers.Remove(record.Number);
+        }
+
         (record.Consumer is null ? _subscriptions : _consumers).Add(SubscriptionState.From(record));
     }
 

@@ -434,7 +434,7 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Creates a consumer of a backup, which then starts from the log as under a new leader.</summary>
     private async Task<ConsumerDelivery> RestoreAsync(SubscriptionRecord saved)
     {
-        saved.Number = await channel.QueryAsync(static machine => machine.NextNumber);
+        saved.Number = await channel.QueryAsync(channel.FindFreeNumber);
         await channel.ProposeSubscriptionAsync(SavedProgress.MarkTimes(saved, SavesTimes()));
         ForgetNames();
         return await FindAsync(saved.DurableName) ?? throw ProposalQueue.NotLeader(leader: null);
@@ -449,7 +449,7 @@ internal sealed partial class ChannelConsumers(
         ulong? number = null;
         if (!settings.IsVolatile)
         {
-            number = await channel.QueryAsync(static machine => machine.NextNumber);
+            number = await channel.QueryAsync(channel.FindFreeNumber);
             await channel.ProposeSubscriptionAsync(new SubscriptionRecord
             {
                 Number = number.Value,
@@ -466,6 +466,7 @@ internal sealed partial class ChannelConsumers(
         ForgetNames();
         if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
         {
+            channel.CountComingNotes(1);
             services.Scheduler.RunLong(() => NoteAsync(delivery));
         }
 
@@ -478,14 +479,14 @@ internal sealed partial class ChannelConsumers(
     /// </summary>
     private async Task NoteAsync(ConsumerDelivery delivery)
     {
-        var unread = (await delivery.InspectAsync()).PendingCount;
-        if (unread * (double)channel.StoredBytes / Math.Max(1, channel.MessageCount) < LongReadBytes)
-        {
-            await Task.Delay(WatchTime, services.Time);
-        }
-
         try
         {
+            var unread = (await delivery.InspectAsync()).PendingCount;
+            if (unread * (double)channel.StoredBytes / Math.Max(1, channel.MessageCount) < LongReadBytes)
+            {
+                await Task.Delay(WatchTime, services.Time);
+            }
+
             if (!_isOver && IsRunning(delivery))
             {
                 await channel.ProposeSubscriptionAsync(new SubscriptionRecord
@@ -504,6 +505,10 @@ internal sealed partial class ChannelConsumers(
         catch (ReplicaUnavailableException)
         {
             // Another silo leads now; the client has to notice the lost consumer by itself.
+        }
+        finally
+        {
+            channel.CountComingNotes(-1);
         }
     }
 

@@ -123,7 +123,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
     /// <param name="next">The sequence of the next message to deliver.</param>
     public Task MoveAsync(IReadOnlyList<ulong> numbers, ulong next) => deliveries.MoveAsync(IdOf(numbers[0]), async () =>
     {
-        var (moved, spare) = await channel.QueryAsync(machine => (DurableMove.Of(machine.Find(numbers[0])!, next), machine.NextNumber));
+        var (moved, spare) = await channel.QueryAsync(machine => (DurableMove.Of(machine.Find(numbers[0])!, next), channel.FindFreeNumber(machine)));
         await Task.WhenAll(DurableMove.Plan(moved, numbers, spare).Select(command => command.CreateSubscription is { } subscription
             ? channel.ProposeSubscriptionAsync(subscription)
             : channel.ProposeAsync(command)));
@@ -194,7 +194,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         return new Located(
             existing,
             existing is null ? [] : [.. existing.Members],
-            machine.NextNumber,
+            channel.FindFreeNumber(machine),
             machine.SubscriptionCount,
             existing is null ? StartAfter(machine, request) : 0);
     }
