@@ -626,7 +626,9 @@ internal sealed partial class ChannelConsumers(
             return await BeginAsync(settings, start with { State = state with { LastSent = start.After } }, number: null);
         }
 
-        var newest = record!.NewestUntil > state.LastSent ? await NewestAsync(settings, record.NewestUntil) : null;
+        // A reset can take the consumer back to its floor.
+        var floor = state.Pending is [var oldest, ..] ? oldest.First - 1 : state.LastSent;
+        var newest = record!.NewestUntil > floor ? await NewestAsync(settings, record.NewestUntil) : null;
         var matches = await CountMatchesAsync(settings);
         return await BeginAsync(settings, new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
     }
@@ -650,6 +652,7 @@ internal sealed partial class ChannelConsumers(
             SavesTimes = SavesTimes,
             SavesLetterRevivals = () => services.Level.InForce >= FormatLevels.ResentLetters,
             RaiseLevel = () => raiseLevel(FormatLevels.ConsumerTimes),
+            CountMatches = channel.CountMatchesAsync,
             Letters = letters,
             Jobs = jobs,
             RemoveJobs = sequences => MessageRemoval.RemoveAsync(channel, sequences, isErasure: false),

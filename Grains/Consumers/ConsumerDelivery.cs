@@ -129,6 +129,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Called in the delivery's turns when a pause begins or ends, and when a client gets or loses the pin.</summary>
     public Action<ConsumerSettings, ConsumerEvent, ConsumerPin?> Advised { get; set; } = static (_, _, _) => { };
 
+    /// <summary>Lists the messages of the stream that match a filter. Only a consumer with a filter needs it.</summary>
+    public Func<SubjectFilter, Task<MatchCount>>? CountMatches { get; init; }
+
     public ConsumerSettings Settings { get; private set; }
 
     /// <summary>Up to this sequence the consumer gets only the newest message of each subject.</summary>
@@ -239,11 +242,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
         // The new filter may match messages after the last delivered one that the consumer has already searched past; they stay skipped.
         Pass(_searchedTo);
-        _matches?.Release();
-        _selection.Dispose();
-        _listening?.Dispose();
-        _listening = Listen(matches);
-        (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
+        UseMatches(matches, newest);
         (_plan.Selection, _filter, _isHeld) = (_selection, matches?.Filter, false);
     });
 
@@ -410,6 +409,20 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             RequireRunning();
         }
 
+        if (HasIndex && after < _plan.LastSent)
+        {
+            // The list of matches drops what the consumer has passed. The new one takes over in the turn that moves the position, or it would do the same.
+            _isHeld = true;
+            var matches = await CountMatches!(_matches!.Filter);
+            if (IsStopped)
+            {
+                matches.Release();
+            }
+
+            RequireRunning();
+            UseMatches(matches, _selection.Newest);
+        }
+
         _gone.Dispose();
         Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, BeginOrder(state: null), after, Now));
         (_isHeld, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
@@ -466,6 +479,15 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         {
             Report(logged, plan, plan.LastSent, AddTimes);
         }
+    }
+
+    private void UseMatches(MatchCount? matches, NewestMessages? newest)
+    {
+        _matches?.Release();
+        _selection.Dispose();
+        _listening?.Dispose();
+        _listening = Listen(matches);
+        (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
     }
 
     private async Task MarkPassedAsync(ulong number, ulong passedTo)

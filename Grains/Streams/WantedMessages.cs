@@ -11,8 +11,6 @@ internal sealed class WantedMessages : IDisposable
     private readonly MatchCount? _matches;
     private readonly RecordReader _reader;
 
-    private readonly NewestMessages _newest;
-
     /// <param name="channel">The channel to read.</param>
     /// <param name="filter">Subjects; null for all.</param>
     /// <param name="matches">Lists the matching messages; null if each message has to be read and matched.</param>
@@ -22,16 +20,18 @@ internal sealed class WantedMessages : IDisposable
         _channel = channel;
         _filter = filter;
         _matches = matches;
-        _newest = newest ?? new([], Until: 0);
+        Newest = newest ?? new([], Until: 0);
         _reader = new RecordReader(channel.OpenReader());
     }
+
+    public NewestMessages Newest { get; }
 
     /// <summary>Finds the next wanted message up to <paramref name="limit"/>; if there is none, all messages up to there can be skipped.</summary>
     public bool TryFindNext(ulong after, ulong limit, out ulong sequence)
     {
-        if (after < _newest.Until)
+        if (after < Newest.Until)
         {
-            foreach (var newest in _newest.After(after))
+            foreach (var newest in Newest.After(after))
             {
                 sequence = newest;
                 if (sequence > limit || !_channel.IsDeleted(sequence))
@@ -40,7 +40,7 @@ internal sealed class WantedMessages : IDisposable
                 }
             }
 
-            after = _newest.Until;
+            after = Newest.Until;
         }
 
         for (sequence = Next(after + 1); sequence <= limit; sequence = Next(sequence + 1))
@@ -60,13 +60,13 @@ internal sealed class WantedMessages : IDisposable
     /// </summary>
     public int CountNewest(ref ulong after)
     {
-        if (after >= _newest.Until)
+        if (after >= Newest.Until)
         {
             return 0;
         }
 
-        var rest = _newest.After(after);
-        after = _newest.Until;
+        var rest = Newest.After(after);
+        after = Newest.Until;
         foreach (var sequence in rest)
         {
             if (!_channel.IsDeleted(sequence))
@@ -89,8 +89,8 @@ internal sealed class WantedMessages : IDisposable
         var last = Math.Max(after, _channel.LastSequence);
         var coming = until > last ? until - last : 0;
         until = Math.Min(until, last);
-        var newest = _newest.After(after).Length - _newest.After(until).Length;
-        after = Math.Max(Math.Max(after, _newest.Until), _channel.FirstSequence - 1);
+        var newest = Newest.After(after).Length - Newest.After(until).Length;
+        after = Math.Max(Math.Max(after, Newest.Until), _channel.FirstSequence - 1);
         var others = after >= until ? 0 : _matches?.CountIn(after + 1, until) ?? _channel.CountBetween(after, until);
         return (ulong)newest + others + coming;
     }
