@@ -47,6 +47,9 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Volatile consumers by name. Their positions are not in the log, and are lost when this silo stops leading.</summary>
     private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
 
+    /// <summary>Notes and expiries come beside the requests, and must not meet the next consumer of the same name.</summary>
+    private readonly NameTurns _turns = new();
+
     private DeliveryTable<string, ConsumerDelivery>? _table;
     private volatile OrderedNames? _names;
     private int _change;
@@ -91,8 +94,12 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Creates a consumer or changes one. One call at a time for a channel, so that what was read still holds when the proposal is applied.</summary>
     public async Task<ConsumerChange> PutAsync(ConsumerSettings settings, ConsumerIntent intent)
     {
+        using var turn = await _turns.TakeAsync(settings.Name);
         if (await FindAsync(settings.Name) is { } existing)
         {
+            // Whether the log has the consumer's position was decided when it was created.
+            settings = settings with { IsVolatile = existing.Settings.IsVolatile };
+
             // Held messages are pending in the log, and only a consumer that orders by key can tell them from delivered ones.
             settings = settings.OrderBy.Length == 0 && existing.Settings.OrderBy.Length > 0
                 ? settings with { OrderBy = ConsumerSettings.NoLongerOrdered }
@@ -167,7 +174,9 @@ internal sealed partial class ChannelConsumers(
             return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: exception.Message);
         }
 
-        var created = saved is null ? await CreateAsync(settings with { StartProgress = null }) : await RestoreAsync(saved);
+        var created = saved is null
+            ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null }))
+            : await RestoreAsync(saved);
 
         // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.
         var stats = await created.InspectAsync();
@@ -178,21 +187,13 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Deletes a consumer; false if there is no such consumer.</summary>
     public async Task<bool> DeleteAsync(string name)
     {
+        using var turn = await _turns.TakeAsync(name);
         if (await FindAsync(name) is not { } delivery)
         {
             return false;
         }
 
-        if (await NumberOfAsync(name) is { } number)
-        {
-            await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
-        }
-
-        delivery.Stop(ReceiverNotice.ConsumerDeleted);
-        Table.Remove(name);
-        _volatile.TryRemove(name, out _);
-        delivery.Jobs?.Forget(name);
-        ForgetNames();
+        await RemoveAsync(name, delivery);
         return true;
     }
 
@@ -462,7 +463,6 @@ internal sealed partial class ChannelConsumers(
         }
 
         var delivery = await BeginAsync(settings, start, number);
-        Table.Set(settings.Name, delivery);
         ForgetNames();
         if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
         {
@@ -487,6 +487,7 @@ internal sealed partial class ChannelConsumers(
                 await Task.Delay(WatchTime, services.Time);
             }
 
+            using var turn = await _turns.TakeAsync(delivery.Settings.Name);
             if (!_isOver && IsRunning(delivery))
             {
                 await channel.ProposeSubscriptionAsync(new SubscriptionRecord
@@ -496,10 +497,6 @@ internal sealed partial class ChannelConsumers(
                     Deliveries = OutOfTurn,
                     Consumer = ConsumerCodec.ToRecord(delivery.Settings, newestUntil: 0),
                 });
-                if (!IsRunning(delivery))
-                {
-                    await DeleteAsync(delivery.Settings.Name);
-                }
             }
         }
         catch (ReplicaUnavailableException)
@@ -585,7 +582,6 @@ internal sealed partial class ChannelConsumers(
 
         delivery.QueueTakenJobs(taken);
         delivery.Resume(settings);
-        NoteVolatility(delivery, settings);
         return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
     }
 
@@ -683,12 +679,28 @@ internal sealed partial class ChannelConsumers(
         }
     }
 
+    private async Task RemoveAsync(string name, ConsumerDelivery delivery)
+    {
+        if (await NumberOfAsync(name) is { } number)
+        {
+            await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
+        }
+
+        delivery.Stop(ReceiverNotice.ConsumerDeleted);
+        Table.Remove(name);
+        _volatile.TryRemove(name, out _);
+        delivery.Jobs?.Forget(name);
+        ForgetNames();
+    }
+
     private async Task EndAbandonedAsync(ConsumerSettings settings)
     {
         try
         {
-            if (await DeleteAsync(settings.Name))
+            using var turn = await _turns.TakeAsync(settings.Name);
+            if (await FindAsync(settings.Name) is { } delivery && await delivery.IsAbandonedAsync())
             {
+                await RemoveAsync(settings.Name, delivery);
                 port.Advise(settings, ConsumerEvent.Expired, pin: null);
             }
         }

@@ -117,7 +117,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    /// <summary>Called once, in the delivery's turns, when the consumer has been unused for its inactive threshold.</summary>
+    /// <summary>Called in each of the delivery's turns while the consumer has been unused for its inactive threshold.</summary>
     public Action Abandoned { get; set; } = static () => { };
 
     /// <summary>Called in the delivery's turns when a message has reached its delivery limit.</summary>
@@ -169,6 +169,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         if (settings is not null)
         {
             _pace = settings.BytesPerSecond == Settings.BytesPerSecond ? _pace : PaceOf(settings);
+            _lastUse = settings.InactiveThreshold == Settings.InactiveThreshold ? _lastUse : Now;
             Settings = settings;
             _plan.Change(settings);
             _receivers.Change(settings);
@@ -353,6 +354,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     public Task<ulong> FindOwedLetterAsync(ulong before) => Executor.RunAsync(() => Task.FromResult(
         _plan.Failed.GivenUp.FirstOrDefault(sequence =>
             HasDeadLetters && !_plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence) && (sequence < before || IsBesideFilter(sequence)))));
+
+    /// <summary>Whether the cause of <see cref="Abandoned"/> still holds.</summary>
+    public Task<bool> IsAbandonedAsync() => Executor.RunAsync(() => Task.FromResult(!IsStopped && Now >= AbandonedAt));
 
     /// <summary>The consumer's position and counts.</summary>
     public Task<ConsumerStats> InspectAsync() => Executor.RunAsync(() => Task.FromResult(Inspect()));

@@ -14,9 +14,32 @@ internal sealed class DeliveryTable<TKey, TDelivery>(Func<TKey, Task<TDelivery?>
     public IEnumerable<TDelivery> Running => _deliveries.Keys.Select(Find).OfType<TDelivery>();
 
     /// <summary>Finds a delivery, and starts it if necessary; null if there is none.</summary>
-    public async Task<TDelivery?> OpenAsync(TKey key)
+    public Task<TDelivery?> OpenAsync(TKey key) => AwaitAsync(key, _deliveries.GetOrAdd(key, static (added, open) => new(() => open(added)), open));
+
+    /// <summary>Creates a delivery that the log does not have yet. Callers that need it meanwhile wait, or they would open a second one from the log.</summary>
+    public async Task<TDelivery> CreateAsync(TKey key, Func<Task<TDelivery>> create)
     {
-        var lazy = _deliveries.GetOrAdd(key, static (added, open) => new(() => open(added)), open);
+        var creation = new Lazy<Task<TDelivery?>>(async () => await create());
+        while (true)
+        {
+            // An earlier search has to end first.
+            if (await AwaitAsync(key, _deliveries.GetOrAdd(key, creation)) is { } delivery)
+            {
+                return delivery;
+            }
+        }
+    }
+
+    /// <summary>A delivery that has begun, or null.</summary>
+    public TDelivery? Find(TKey key) =>
+        _deliveries.TryGetValue(key, out var lazy) && lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } }
+            ? delivery
+            : null;
+
+    public void Remove(TKey key) => _deliveries.TryRemove(key, out _);
+
+    private async Task<TDelivery?> AwaitAsync(TKey key, Lazy<Task<TDelivery?>> lazy)
+    {
         TDelivery? delivery = null;
         try
         {
@@ -31,14 +54,4 @@ internal sealed class DeliveryTable<TKey, TDelivery>(Func<TKey, Task<TDelivery?>
             }
         }
     }
-
-    /// <summary>A delivery that has begun, or null.</summary>
-    public TDelivery? Find(TKey key) =>
-        _deliveries.TryGetValue(key, out var lazy) && lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } }
-            ? delivery
-            : null;
-
-    public void Set(TKey key, TDelivery delivery) => _deliveries[key] = new(Task.FromResult<TDelivery?>(delivery));
-
-    public void Remove(TKey key) => _deliveries.TryRemove(key, out _);
 }
