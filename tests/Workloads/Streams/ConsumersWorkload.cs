@@ -153,12 +153,32 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
             ? StoredMessage.Of(found)
             : new StoredMessage(Random.Size(1, 30), "", [], []) { Time = World.Time.GetUtcNow() };
         var consumer = new DrawnConsumer(this, _stream, $"reader{_consumers.Count}");
-        if (Step($"adds {consumer.Name}"))
+        var isCrowded = Random.Chance(0.5);
+        if (Step($"adds {consumer.Name}{(isCrowded ? " in a crowd" : "")}"))
         {
+            await (isCrowded ? GatherCrowdAsync(consumer) : Task.CompletedTask);
             _consumers[consumer] = new ConsumerClients(this, consumer, _stream.Site, consumer.Received);
             _messages.ForEach(consumer.Invite);
             await consumer.CreateAsync(start);
             _consumers[consumer].Start();
+        }
+    }
+
+    /// <summary>Ends at a moment when new watchers come into the log, which takes a second, and other clients ask for the consumer.</summary>
+    private async Task GatherCrowdAsync(DrawnConsumer consumer)
+    {
+        var watcher = new JsonObject { ["deliver_subject"] = "feed-to.crowd", ["ack_policy"] = "none", ["mem_storage"] = true };
+        Detach(RepeatAsync($"CONSUMER.CREATE.{Stream}", new JsonObject { ["stream_name"] = Stream, ["config"] = watcher }, times: 6, seconds: 0.003));
+        await World.WaitAsync(1.01);
+        Detach(RepeatAsync($"CONSUMER.INFO.{Stream}.{consumer.Name}", request: null, times: 30, seconds: 0.001));
+
+        async Task RepeatAsync(string subject, JsonObject? request, int times, double seconds)
+        {
+            for (var i = 0; i < times; i++)
+            {
+                Detach(_stream.Owner.CallAsync(subject, request));
+                await World.WaitAsync(seconds);
+            }
         }
     }
 
