@@ -22,6 +22,9 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         WHERE GroupId = $1
         """;
 
+    /// <summary>The metadata have no messages. Their count tells the next start that there was a loss, even if no channel lacks a message.</summary>
+    private const string NoteAnyLoss = "UPDATE ReplicatedGroup SET LostCount = 1 WHERE GroupId = $1";
+
     private const string NoteHistory = "UPDATE Owner SET History = DatabaseHistory() WHERE Epoch = $1 AND Claim = $2 AND History <> DatabaseHistory()";
 
     private const string CopyMessages =
@@ -116,8 +119,12 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// <summary>Records for the next start how many messages the database has lost at the end of each channel.</summary>
     /// <param name="newest">The newest message of each channel.</param>
     /// <param name="number">The last transaction that the database has.</param>
-    public void Report(IEnumerable<(GroupId Group, ulong Sequence)> newest, long number) =>
-        Run([.. newest.Select(static channel => new Statement(NoteLoss, (long)channel.Group.Value, (long)channel.Sequence)), Advance(number)]);
+    public void Report(IEnumerable<(GroupId Group, ulong Sequence)> newest, long number) => Run(
+    [
+        .. newest.Select(static channel => new Statement(NoteLoss, (long)channel.Group.Value, (long)channel.Sequence)),
+        new Statement(NoteAnyLoss, (long)GroupId.Metadata.Value),
+        Advance(number),
+    ]);
 
     /// <summary>Writes everything in one transaction, which is durable on return.</summary>
     public void Commit(StoreBatch batch)

@@ -29,7 +29,7 @@ public sealed record RecoveredGroup
 
     /// <summary>
     /// Upper bound on the messages after the last one that the store lost by going back to an earlier state. Clients may have seen those messages, so their
-    /// sequences must not be reused.
+    /// sequences must not be reused. For the metadata it is above 0 after any such loss.
     /// </summary>
     public ulong LostCount { get; init; }
 }

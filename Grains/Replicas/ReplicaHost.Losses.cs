@@ -15,6 +15,12 @@ public sealed partial class ReplicaHost
     /// <summary>Number of channels handled at once.</summary>
     private const int MaxAtOnce = 8;
 
+    /// <summary>Whether the database may have gone back to an earlier state. Each start says so until <see cref="ConfirmRollback"/>.</summary>
+    public bool IsRolledBack { get; }
+
+    /// <summary>Notes in the store that the lost sequences are left out and the sessions have ended.</summary>
+    public void ConfirmRollback() => _store.ConfirmLosses();
+
     /// <summary>
     /// Skips the sequences of lost messages, so that no sequence that a client may know is reused, and logs the loss once. Call it after
     /// <see cref="ReadyAsync"/> and before any publish.
@@ -40,7 +46,6 @@ public sealed partial class ReplicaHost
             lost.AddRange(some.Zip(ranges).Where(static pair => pair.Second is not null).Select(static pair => (pair.First.Name.Shown, pair.Second!.Value)));
         }
 
-        _store.ConfirmLosses();
         var named = lost.OrderBy(static entry => entry.Channel, StringComparer.Ordinal).Take(MaxNamed)
             .Select(static entry => $"{entry.Channel} ({entry.Range.First} to {entry.Range.Last})");
         LogLost(string.Join(", ", named) + (lost.Count > MaxNamed ? $" and {lost.Count - MaxNamed} more" : ""));

@@ -74,6 +74,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _maxChannels = streaming.MaxChannels;
         _cluster = cluster;
         _hadChannels = store.Groups.Any(static group => group.Group != GroupId.Metadata);
+        IsRolledBack = store.Groups.Any(static group => group.LostCount > 0);
         _logger = logger;
         _fail = fail;
         _starts = new IncarnationHistory(store.Starts);

@@ -31,6 +31,24 @@ public sealed partial class SessionRecovery(
         return (clients.Values.Count(static state => state.IsOpen), counts.Sum());
     }
 
+    /// <summary>
+    /// Ends the sessions of a store that has gone back to an earlier state, before clients are served. Any of them may have lost a subscription, and only a
+    /// refused ping can tell its client. A client without a connID sends no pings, so it keeps the subscriptions that are left.
+    /// </summary>
+    public async Task EndRolledBackAsync()
+    {
+        var clients = (await sessions.ListAsync()).Where(static session => !session.Value.ConnId.IsNone).Select(static session => session.Key).ToList();
+        foreach (var some in clients.Chunk(Parallelism))
+        {
+            await Task.WhenAll(some.Select(client => grains.GetGrain<IClientGrain>(client).CloseAsync(expected: null)));
+        }
+
+        if (clients.Count > 0)
+        {
+            LogRolledBack(clients.Count);
+        }
+    }
+
     /// <summary>Resumes the sessions of lost silos, until cancelled. The silo that leads the metadata does this for the whole cluster.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
@@ -80,6 +98,9 @@ public sealed partial class SessionRecovery(
             await Task.Delay(pauses.Next(), time, cancellation);
         }
     }
+
+    [LoggerMessage(2110, LogLevel.Warning, "Closed {Count} client sessions, since the database may have lost subscriptions of theirs")]
+    private partial void LogRolledBack(int count);
 
     [LoggerMessage(EventId = 2105, Message = "Resuming client sessions of a lost server failed, retrying")]
     private partial void LogNotResumed(LogLevel level, Exception exception);

@@ -97,6 +97,13 @@ internal sealed class StreamingServer(
         }
 
         deliveries.Start();
+        if (replicas.IsRolledBack)
+        {
+            // Not earlier: a channel needs its deliveries to end a subscription.
+            await SiloRequests.InsistAsync(time, () => Recovery.EndRolledBackAsync(), cancellationToken);
+            replicas.ConfirmRollback();
+        }
+
         _following = FollowAsync(_stopping.Token);
         gateway.Serve();
         jetStream?.Serve();

@@ -2,6 +2,7 @@ using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
 using Bayou.TestKit.Stan.Wire;
+using Google.Protobuf;
 using Xunit;
 
 namespace Bayou.ProcessTests.Databases;
@@ -126,6 +127,63 @@ public sealed class FailoverTests(ITestOutputHelper output)
         }
     }
 
+    /// <summary>The database has no channel afterwards, so no count of lost messages tells of the loss.</summary>
+    [Theory]
+    [InlineData(Witness.None, Traits = new[] { "Stage", "long" })]
+    [InlineData(Witness.WroteMuch, Traits = new[] { "Stage", "long" })]
+    public async Task Client_whose_subscription_is_lost_has_its_ping_refused(Witness witness)
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var first = await ServerProcess.StartAsync(Launch(directory, database));
+        await using var before = await NatsConnection.ConnectAsync(first.Port);
+        var old = await StanClient.ConnectAsync(before);
+        await database.CopyAsync();
+        await old.SubscribeAsync("later");
+        await (witness == Witness.None ? first.KillAsync() : PublishAsync(first, 1, 70, size: 1_000_000));
+        await database.FailOverAsync();
+        await using var second = witness == Witness.None ? await first.StartAgainAsync() : null;
+        if (second is null)
+        {
+            await first.WaitForLogAsync("Streaming Server is ready", after: "starts anew on what is there");
+        }
+
+        await using var after = await NatsConnection.ConnectAsync(first.Port);
+        await RequireEndedAsync(after, old);
+
+        // The loss is settled: the next start ends no session.
+        var client = await StanClient.ConnectAsync(after, old.Id);
+        await (second ?? first).KillAsync();
+        await using var third = await first.StartAgainAsync();
+        await using var last = await NatsConnection.ConnectAsync(third.Port);
+        Assert.Equal("", (await (await StanClient.ConnectAsync(last)).SendAsync(client.NewMessage(Channel, "x"u8))).Error);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Durables_and_clients_without_pings_go_on_when_sessions_are_ended()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database));
+        await using var before = await NatsConnection.ConnectAsync(server.Port);
+        var (silent, _) = await StanClient.TryConnectAsync(before, "silent", static request => (request.Protocol, request.ConnId) = (0, ByteString.Empty));
+        var old = await StanClient.ConnectAsync(before);
+        await old.SubscribeAsync(Channel, static request => request.DurableName = "d");
+        await old.PublishAsync(Channel, "owed");
+        await database.CopyAsync();
+        await server.KillAsync();
+        await database.FailOverAsync();
+
+        await using var next = await server.StartAgainAsync();
+        await using var after = await NatsConnection.ConnectAsync(next.Port);
+        await RequireEndedAsync(after, old);
+        var client = await StanClient.ConnectAsync(after, old.Id);
+        var durable = await client.SubscribeAsync(Channel, static request => (request.DurableName, request.StartPosition) = ("d", StartPosition.NewOnly));
+        Assert.Equal("", (await client.SendAsync(silent.NewMessage(Channel, "new"u8))).Error);
+        Assert.Equal(["owed", "new"], (await durable.TakeAndAckAsync(2)).Select(static message => message.Data.ToStringUtf8()));
+    }
+
     /// <summary>Knowledge of the server about the lost messages.</summary>
     public enum Witness
     {
@@ -140,6 +198,15 @@ public sealed class FailoverTests(ITestOutputHelper output)
     }
 
     private static (ulong Sequence, string Text)[] Numbers(int last) => [.. Enumerable.Range(1, last).Select(static number => ((ulong)number, $"{number}"))];
+
+    /// <summary>A publish goes first, since unanswered heartbeats would end the session too while the pings are repeated.</summary>
+    private static async Task RequireEndedAsync(NatsConnection connection, StanClient client)
+    {
+        var ack = await (await StanClient.ConnectAsync(connection)).SendAsync(client.NewMessage(Channel, "x"u8));
+        Assert.Equal("stan: invalid publish request", ack.Error);
+        var ping = new Ping { ConnId = client.ConnId }.ToByteArray();
+        await Eventually.HoldsAsync(async () => (await connection.RequestAsync(client.Subjects.PingRequests, ping)).Payload.Length > 0);
+    }
 
     private static async Task PublishAsync(ServerProcess server, int first, int last, int size = 0)
     {
