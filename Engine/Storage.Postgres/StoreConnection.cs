@@ -44,6 +44,9 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     private NpgsqlConnection? _connection;
     private bool _isDoubtful;
 
+    /// <summary>The number of the last transaction, which the next one must find in the owner's row. Read from there again after any failure.</summary>
+    private long _last;
+
     /// <summary>Whether the connection is open; it may break at any time.</summary>
     public bool IsAttached => _connection is { State: ConnectionState.Open };
 
@@ -87,7 +90,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
 
             // If this update has reached the synchronous standby, so have all earlier commits.
             RequireCertainty();
-            _connection = connection;
+            (_connection, _last) = (connection, committed);
             return committed;
         }
         finally
@@ -176,7 +179,13 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         }
     }
 
-    private Statement Advance(long number) => new("SELECT Advance($1, $2)", epoch, number);
+    /// <summary>Also fails if the row has gone back: a dump can be restored without an end of this connection.</summary>
+    private Statement Advance(long number)
+    {
+        var statement = new Statement("SELECT Advance((SELECT Epoch FROM Owner WHERE Epoch = $1 AND Batch = $3), $2)", epoch, number, _last);
+        _last = number;
+        return statement;
+    }
 
     private static int Execute(NpgsqlConnection connection, Statement statement)
     {
@@ -198,7 +207,8 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         }
         catch (PostgresException exception) when (exception.SqlState == StoreSchema.TakenOver)
         {
-            throw Lost();
+            // Reported like a broken connection, since attaching again tells a takeover from a restore.
+            throw new NpgsqlException("The store was restored or taken over", exception);
         }
     }
 

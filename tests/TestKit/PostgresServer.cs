@@ -112,6 +112,12 @@ public sealed class PostgresServer : IAsyncDisposable
     public Task CopyAsync() => RunAsync(
         "pg_basebackup", "-h", $"{_address}", "-p", $"{Port}", "-U", Superuser, "-D", _directory.File("standby"), "-R", "-X", "stream", "-c", "fast");
 
+    /// <summary>Saves the present data for <see cref="RestoreAsync"/>.</summary>
+    public Task DumpAsync() => RunAsync("pg_dump", "-h", $"{_address}", "-p", $"{Port}", "-U", Superuser, "--clean", "-f", _directory.File("saved.sql"));
+
+    /// <summary>Puts the saved data back in one transaction. Connections stay open.</summary>
+    public Task RestoreAsync() => QueryAsync("-q", "-1", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("saved.sql"));
+
     /// <summary>Replaces the server by the standby, under the same address.</summary>
     public async Task FailOverAsync()
     {

@@ -12,6 +12,31 @@ public sealed class FailoverTests(ITestOutputHelper output)
 {
     private const string Channel = "orders";
 
+    [Theory]
+    [InlineData(false, Traits = new[] { "Stage", "long" })]
+    [InlineData(true, Traits = new[] { "Stage", "long" })]
+    public async Task Restore_of_a_dump_under_a_running_server_loses_nothing(bool hasReconnected)
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database));
+        await PublishAsync(server, 1, 5);
+        await database.DumpAsync();
+        if (hasReconnected)
+        {
+            await database.ExecuteAsync("SELECT pg_terminate_backend(Backend) FROM bayou_store.Owner");
+        }
+
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.PublishAsync(Channel, 6, 10);
+        await database.RestoreAsync();
+        await client.PublishAsync(Channel, 11, 15);
+        await server.KillAsync();
+        await using var next = await server.StartAgainAsync();
+        await RequireAsync(next, Channel, Numbers(15));
+    }
+
     [Fact]
     [Trait("Stage", "long")]
     public async Task Server_that_lives_through_it_writes_again_what_is_missing()
