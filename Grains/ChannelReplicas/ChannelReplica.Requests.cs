@@ -21,6 +21,12 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <summary>Volatile consumers whose notes may yet be applied. Each takes the next number then.</summary>
     private int _comingNotes;
 
+    /// <summary>Counts the changes of subscriptions that have failed on a database. It may still store them, without a change of leader.</summary>
+    private int _failedChanges;
+
+    /// <summary>How many of these are known to be applied or dropped.</summary>
+    private volatile int _settledChanges;
+
     /// <summary>Sequence of the oldest message; one more than <see cref="LastSequence"/> when there is none. Any thread.</summary>
     public ulong FirstSequence => Committed.FirstSequence;
 
@@ -150,11 +156,19 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
 
     /// <summary>
     /// Confirms that this silo still leads the channel, since only the leader's state may decide anything. Asks the other replicas, unless the request may run
-    /// <paramref name="underLease"/> and this silo holds the lease.
+    /// <paramref name="underLease"/> and this silo holds the lease. A request that may change something also waits for changes of subscriptions whose outcome
+    /// is unknown, or it would give their numbers out again.
     /// </summary>
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known, or the channel has ended.</exception>
-    internal async Task RequireLeadingAsync(bool underLease = false)
+    internal async Task RequireLeadingAsync(bool underLease = false, bool onlyReads = false)
     {
+        if (!underLease && !onlyReads && Volatile.Read(ref _failedChanges) is var failed && failed != _settledChanges)
+        {
+            // An empty entry is applied after all that was proposed before.
+            await _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
+            _settledChanges = failed;
+        }
+
         if (!underLease || !HoldsLease)
         {
             // The other replicas' answers may also renew the lease.
@@ -185,7 +199,7 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     {
         try
         {
-            await RequireLeadingAsync();
+            await RequireLeadingAsync(onlyReads: true);
             return false;
         }
         catch (ReplicaUnavailableException exception) when (exception.Reason == ReplicaUnavailability.Stopped)
@@ -264,9 +278,18 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal async Task ProposeAsync(ChannelCommand command)
     {
-        if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: command.Progress is not null && MaySkipSync) == Refused)
+        try
         {
-            throw ReplicaUnavailableException.Ended(Name.Described);
+            if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: command.Progress is not null && MaySkipSync) == Refused)
+            {
+                throw ReplicaUnavailableException.Ended(Name.Described);
+            }
+        }
+        catch (ReplicaUnavailableException) when (_services.Store.IsRemote
+            && command is not { CreateSubscription: null, RemoveSubscription: null, AddMember: null, RemoveMember: null })
+        {
+            Interlocked.Increment(ref _failedChanges);
+            throw;
         }
     }
 

@@ -225,6 +225,45 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await RequireAsync(next, 5);
     }
 
+    /// <summary>Two subscriptions with one number cannot be applied, and would stop the channel at every start.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Subscribe_after_an_outage_waits_for_a_failed_one_that_is_still_being_written()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Command Timeout=5"));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var (first, second) = (await StanClient.ConnectAsync(connection), await StanClient.ConnectAsync(connection));
+        await first.SubscribeAsync("pair");
+        await second.SubscribeAsync("pair");
+        await first.PublishAsync("other", "before");
+        await database.ExecuteAsync("""
+            CREATE TABLE Held AS SELECT unnest(ARRAY['entry', 'messagebatch']) AS Name;
+            CREATE FUNCTION Hold() RETURNS trigger LANGUAGE plpgsql AS $$
+            BEGIN
+                WHILE EXISTS (SELECT FROM public.Held WHERE Name = TG_TABLE_NAME) LOOP PERFORM pg_sleep(0.1); END LOOP;
+                RETURN NEW;
+            END $$;
+            CREATE TRIGGER Hold BEFORE INSERT ON bayou_store.MessageBatch FOR EACH ROW EXECUTE FUNCTION Hold();
+            CREATE TRIGGER Hold BEFORE INSERT ON bayou_store.Entry FOR EACH ROW WHEN (position('late' IN NEW.Data) > 0) EXECUTE FUNCTION Hold();
+            """);
+
+        // The outage ends with the transaction of the message, and the subscription is in the next one.
+        _ = first.SendAsync(first.NewMessage("other", "held"u8));
+        await Eventually.HoldsAsync(async () =>
+            (await database.ExecuteAsync("SELECT wait_event FROM pg_stat_activity")).Contains("PgSleep", StringComparison.Ordinal));
+        Assert.NotEqual("", (await first.TrySubscribeAsync("pair", static request => request.DurableName = "late")).Response.Error);
+        await server.WaitForLogAsync("PostgreSQL unreachable");
+        await database.ExecuteAsync("DELETE FROM Held WHERE Name = 'messagebatch'");
+        await server.WaitForLogAsync("PostgreSQL reachable again");
+        await second.TrySubscribeAsync("pair");
+        await database.ExecuteAsync("DELETE FROM Held");
+
+        await Eventually.HoldsAsync(async () => (await first.TryPublishAsync("other", "after"u8)).Error.Length == 0);
+        await first.PublishAsync("pair", "after");
+    }
+
     [Fact]
     [Trait("Stage", "long")]
     public async Task Durable_whose_subscribe_failed_in_an_outage_can_subscribe_afterwards()
