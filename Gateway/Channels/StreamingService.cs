@@ -54,6 +54,9 @@ public sealed class StreamingService : IDisposable
     /// <summary>Cancelled when the cluster is out of reach; replaced by a new token when the cluster is back.</summary>
     public CancellationToken Withdrawn => Volatile.Read(ref _withdrawal).Token;
 
+    /// <summary>Whether the service has ended for good, as the server stops.</summary>
+    public bool HasEnded => Volatile.Read(ref _hasEnded);
+
     /// <summary>Whether new requests are received and can be answered.</summary>
     public bool IsServing
     {

@@ -53,9 +53,6 @@ internal sealed class StanConnection : IProtocolState
     /// <summary>Sender and channel of the last publish, with NATS Streaming. On the read loop only.</summary>
     public PublishSource LastPublish => _lastPublish ??= new();
 
-    /// <summary>For the connection's requests only, which run one at a time.</summary>
-    public UnansweredSubscribes Unanswered => field ??= new();
-
     /// <summary>Number of publishes in the current read of the connection.</summary>
     public int PublishCount { get; set; }
 

@@ -318,6 +318,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             LeafAcks = _leafAcks,
             ClusterAcks = _clusterAcks,
             FormerAcks = _formerAcks,
+            Unanswered = new UnansweredSubscribes(_grains, () => _service.HasEnded, _time),
         };
         Add(_subjects.Close, session.CloseAsync, static error => new CloseResponse { Error = error }, afterPublishes: true);
         Add(_subjects.Subscribe, subscription.SubscribeAsync, RefuseSubscription);

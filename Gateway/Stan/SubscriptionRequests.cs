@@ -30,6 +30,8 @@ internal sealed class SubscriptionRequests(
     /// <summary>The prefix that a client may have got before partitioning was turned on or off.</summary>
     public AckPrefix? FormerAcks { get; init; }
 
+    public required UnansweredSubscribes Unanswered { get; init; }
+
     /// <summary>
     /// The protocol cannot say that a channel is empty. Bayou's own client asks by closing this inbox, which nats-streaming-server refuses as unknown.
     /// </summary>
@@ -77,32 +79,15 @@ internal sealed class SubscriptionRequests(
         }
 
         var asked = ToGrain(subscribe, session);
-        if (!isWildcard)
-        {
-            await CloseUnansweredAsync(request, session.Client, channel);
-            request.Connection.Unanswered.Note(session.Client, channel, asked.AckSecret);
-        }
-
-        var result = await LeaderCalls.RetryAsync(
-            time,
-            () => isWildcard
-                ? grains.GetGrain<IClientGrain>(session.Client.Value).SubscribeAsync(channel.Value, asked, request.TimeLeft)
-                : grains.GetChannel(channel.Value).SubscribeAsync(asked, request.TimeLeft),
-            request.GivenUp);
+        var result = await (isWildcard
+            ? LeaderCalls.RetryAsync(
+                time, () => grains.GetGrain<IClientGrain>(session.Client.Value).SubscribeAsync(channel.Value, asked, request.TimeLeft), request.GivenUp)
+            : JoinAsync(request, session, channel, asked));
         if (result.Error is { } refusal)
         {
-            request.Connection.Unanswered.Forget(session.Client, channel);
             Refuse(request, refusal);
             return;
         }
-
-        if (!isWildcard && await LeaveIfEndedAsync(session, channel))
-        {
-            Refuse(request, StanErrors.UnknownClient);
-            return;
-        }
-
-        request.Connection.Unanswered.Forget(session.Client, channel);
 
         // Noted before the answer: the client may publish right after it, and must get that message before its pub ack.
         var isKnown = AckInbox.TryParse(result.AckInbox, out var inbox);
@@ -165,14 +150,19 @@ internal sealed class SubscriptionRequests(
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 
-    /// <summary>Closes the member that a failed request of the client may have left on a channel.</summary>
-    private async Task CloseUnansweredAsync(StreamingRequest request, ClientId client, ChannelName channel)
+    /// <summary>Subscribes on one channel. If that fails, the member that it may have left is closed later.</summary>
+    private async Task<SubscribeResult> JoinAsync(StreamingRequest request, GatewaySession session, ChannelName channel, SubscribeRequest asked)
     {
-        if (request.Connection.Unanswered.TryFind(client, channel, out var secret))
+        await Unanswered.CloseAsync(session.Client, channel, request.GivenUp);
+        try
         {
-            // This form of an ack inbox names a member by its secret alone.
-            var close = new Grains.Interfaces.Messages.UnsubscribeRequest { Client = client, Inbox = AckInbox.OfWildcard(secret).ToString(), Remove = false };
-            await LeaderCalls.RetryAsync(time, () => grains.GetChannel(channel.Value).UnsubscribeAsync(close), request.GivenUp);
+            var result = await LeaderCalls.RetryAsync(time, () => grains.GetChannel(channel.Value).SubscribeAsync(asked, request.TimeLeft), request.GivenUp);
+            return result.Error is null && await LeaveIfEndedAsync(session, channel) ? SubscribeResult.Refused(StanErrors.UnknownClient) : result;
+        }
+        catch (Exception exception) when (exception is not LeaderMovedException { IsStopped: true })
+        {
+            Unanswered.Note(session.Client, channel, asked.AckSecret);
+            throw;
         }
     }
 

@@ -264,9 +264,10 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await first.PublishAsync("pair", "after");
     }
 
-    [Fact]
-    [Trait("Stage", "long")]
-    public async Task Durable_whose_subscribe_failed_in_an_outage_can_subscribe_afterwards()
+    [Theory]
+    [InlineData(1, true, Traits = new[] { "Stage", "long" })]
+    [InlineData(2, false, Traits = new[] { "Stage", "long" })]
+    public async Task Durable_whose_subscribe_failed_in_an_outage_can_subscribe_afterwards(int failures, bool reconnects)
     {
         await using var database = await StartDatabaseAsync();
         await database.ExecuteAsync("CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper");
@@ -278,13 +279,44 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         // The session knows the channel then, so that the new member is the first write that fails.
         Assert.Equal("", await (await client.SubscribeAsync("pair")).UnsubscribeAsync());
         await database.ExecuteAsync("REVOKE INSERT ON bayou_store.Entry FROM keeper");
+        for (var i = 0; i < failures; i++)
+        {
+            Assert.NotEqual("", (await client.TrySubscribeAsync("pair", static request => request.DurableName = "d")).Response.Error);
+        }
+
+        await database.ExecuteAsync("GRANT INSERT ON bayou_store.Entry TO keeper");
+        await server.WaitForLogAsync("PostgreSQL reachable again");
+
+        await using var next = await NatsConnection.ConnectAsync(server.Port);
+        var sender = reconnects ? await StanClient.ConnectAsync(next) : client;
+        var subscription = await sender.SubscribeAsync("pair", request => (request.ClientId, request.DurableName) = (client.Id, "d"));
+        await client.PublishAsync("pair", "after");
+        Assert.Equal("after", (await subscription.NextAsync()).Data.ToStringUtf8());
+    }
+
+    /// <summary>Its client may ask again at another server, which does not know of the failure.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Durable_whose_subscribe_failed_in_an_outage_goes_offline_by_itself()
+    {
+        await using var database = await StartDatabaseAsync();
+        await database.ExecuteAsync("CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper");
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Username=keeper"));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        Assert.Equal("", await (await client.SubscribeAsync("pair", static request => request.DurableName = "d")).CloseAsync());
+        await database.ExecuteAsync("REVOKE INSERT ON bayou_store.Entry FROM keeper");
         Assert.NotEqual("", (await client.TrySubscribeAsync("pair", static request => request.DurableName = "d")).Response.Error);
         await database.ExecuteAsync("GRANT INSERT ON bayou_store.Entry TO keeper");
         await server.WaitForLogAsync("PostgreSQL reachable again");
 
-        var subscription = await client.SubscribeAsync("pair", static request => request.DurableName = "d");
+        // The member is applied before this message.
         await client.PublishAsync("pair", "after");
-        Assert.Equal("after", (await subscription.NextAsync()).Data.ToStringUtf8());
+        using var http = new HttpClient();
+        var page = new Uri(server.Monitoring, "/streaming/channelsz?channel=pair&subs=1");
+        await Eventually.HoldsAsync(async () =>
+            (await http.GetStringAsync(page, TestContext.Current.CancellationToken)).Contains("\"is_offline\": true", StringComparison.Ordinal));
     }
 
     private static async Task<ServerProcess> StandByAsync(ServerProcess active)
