@@ -46,8 +46,9 @@ public interface IClientGrain : IGrainWithStringKey
     Task<string?> UnsubscribeAsync(UnsubscribeRequest request);
 
     /// <summary>Reports that the client was heard from. If its heartbeats are failing, another one is sent at once.</summary>
+    /// <param name="cached">The session as the gateway knows it. If that is not the open one, all gateways are told to drop it.</param>
     [Alias("Ping")]
-    Task PingAsync();
+    Task PingAsync(SessionInfo? cached = null);
 }
 
 /// <summary>Finds the client id behind a connID, which is all that a ping carries. The key is <see cref="ConnId.Hex"/>.</summary>

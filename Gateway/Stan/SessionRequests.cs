@@ -112,7 +112,8 @@ internal sealed class SessionRequests(
         request.Answer(new PingResponse { Error = isReplaced ? StanErrors.ClientReplaced : string.Empty });
         if (!isReplaced && serving.IsCompleted && await sessions.FindAsync(connId, request.GivenUp) is { } session)
         {
-            await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).PingAsync(), request.GivenUp);
+            var cached = new SessionInfo(session.Client, session.Epoch, connId, HeartbeatInbox: "");
+            await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).PingAsync(cached), request.GivenUp);
         }
     }
 

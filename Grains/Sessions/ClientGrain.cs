@@ -204,7 +204,16 @@ public sealed partial class ClientGrain(
         }
     }
 
-    public Task PingAsync() => _failedHeartbeats > 0 ? HeartbeatAsync(CancellationToken.None) : Task.CompletedTask;
+    public Task PingAsync(SessionInfo? cached = null)
+    {
+        if (cached is not null && (!State.IsOpen || cached.Session.Value != State.Epoch))
+        {
+            // A database that goes back to an earlier state ends sessions without a word to the gateways.
+            return gateways.EndSessionAsync(cached);
+        }
+
+        return _failedHeartbeats > 0 ? HeartbeatAsync(CancellationToken.None) : Task.CompletedTask;
+    }
 
     public void Dispose()
     {

@@ -89,6 +89,24 @@ public sealed class MetadataTests
     }
 
     [Fact]
+    public async Task Client_whose_session_is_lost_in_a_failover_has_its_ping_refused()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var server = await StartAsync(launch, "data", database);
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        await database.CopyAsync();
+        var client = await StanClient.ConnectAsync(connection);
+        await database.FailOverAsync();
+
+        await Eventually.HoldsAsync(async () => (await client.TrySubscribeAsync("orders")).Response.Error.Contains("unknown client", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(async () => (await client.PingAsync()).Payload.Length > 0);
+        await (await StanClient.ConnectAsync(connection, client.Id)).SubscribeAsync("orders");
+    }
+
+    [Fact]
     public async Task Sessions_of_clients_that_are_lost_with_the_leader_of_the_metadata_end()
     {
         Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
