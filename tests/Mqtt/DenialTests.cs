@@ -126,18 +126,31 @@ public sealed class DenialTests(SharedServer server)
         await PassAsync(first, count: 2);
         await ReloadAsync(own, "valve", "typo");
         await publisher.PublishAsync("other", "after the reload");
-        Assert.Equal(0x98, await first.ExpectEndAsync());
-        using var second = await ConnectAsync(own.Port, hello);
+        using var second = await FollowReloadAsync(first);
         Assert.Equal(("withheld", "after the reload"), (await second.TakeAsync(), await second.TakeAsync()));
 
         await ReloadAsync(own, "typo", "valve");
+        var dropped = (await own.GetAsync()).WaitForNewLogAsync("has lacked a permission");
         await publisher.PublishAsync("valve", "dropped");
         await PassAsync(second, count: 15);
-        await publisher.PublishAsync("valve", "denied for good");
+        await dropped;
+        await publisher.PublishAsync("valve", "among the newest");
         await PassAsync(second, count: 2);
         await ReloadAsync(own, "valve", "typo");
-        await publisher.PublishAsync("valve", "new");
-        Assert.Equal("new", await second.TakeAsync());
+        using var third = await FollowReloadAsync(second);
+        Assert.Equal("among the newest", await third.TakeAsync());
+
+        // A shared subscription has dealt none of the denied messages, so its member stays.
+        async Task<Wire> FollowReloadAsync(Wire device)
+        {
+            if (filter != "#")
+            {
+                return device;
+            }
+
+            Assert.Equal(0x98, await device.ExpectEndAsync());
+            return await ConnectAsync(own.Port, hello);
+        }
 
         async Task PassAsync(Wire device, int count)
         {

@@ -74,7 +74,7 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
     }
 
     [Fact]
-    public async Task A_second_one_has_its_own_count_each_time_it_is_hidden()
+    public async Task A_second_one_keeps_its_new_messages_while_the_first_loses_old_ones()
     {
         using var publisher = await SubscribeAndLeaveAsync(1, Second);
         for (var round = 0; round < 2; round++)
@@ -90,11 +90,12 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task It_gets_what_a_deny_has_dropped_for_another_subscription(bool staysHiddenLonger)
+    public async Task It_keeps_its_newest_under_a_long_deny_for_another_subscription(bool staysHiddenLonger)
     {
         using var publisher = await SubscribeAndLeaveAsync(1, $"+/{_hello.Id}");
         await publisher.PublishAsync(Hidden, "dropped");
         await VisitAsync(publisher, "denied", 2 * MaxWaiting);
+        await WaitForLogAsync(Hidden, 0);
         await PublishAsync(publisher, "elsewhere", MaxWaiting);
         await publisher.PublishAsync(Hidden, "command");
         await VisitAsync(publisher, "denied", 1);
@@ -103,6 +104,48 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
             await VisitAsync(publisher, "narrow", 1);
         }
 
+        await ExpectCommandAsync(publisher, _hello);
+    }
+
+    [Fact]
+    public async Task It_keeps_its_newest_when_another_subscription_is_refused_that_level()
+    {
+        using var publisher = await SubscribeAndLeaveAsync(1, $"{Hidden}/#");
+        await publisher.PublishAsync(Hidden, "oldest");
+        await VisitAsync(publisher, "below", MaxWaiting - 2);
+        await publisher.PublishAsync(Hidden, "command");
+        await VisitAsync(publisher, "below", MaxWaiting / 2);
+        await WaitForLogAsync(Hidden, 1);
+        await ExpectCommandAsync(publisher, _hello);
+    }
+
+    /// <summary>The session never has more than the limit, however often its connections read the same messages.</summary>
+    [Fact]
+    public async Task It_does_not_cost_one_that_is_hidden_later_its_open_message()
+    {
+        using var publisher = await SubscribeAndLeaveAsync(1, Second);
+        using var first = await ConnectAsync(server.Port, _hello);
+        await publisher.PublishAsync(Second, "command");
+        await first.ReceiveAsync();
+        await first.DisconnectAsync();
+        await PublishAsync(publisher, Allowed, MaxWaiting - 2);
+        await PublishAsync(publisher, "elsewhere", 3 * MaxWaiting);
+
+        using var narrow = await ConnectAsync(server.Port, Hello.Lasting(5) with
+        {
+            Id = _hello.Id,
+            Login = Narrow.Login,
+            Properties = [.. _hello.Properties, 0x21, .. Two(2)],
+        });
+        Assert.Equal(("command", "0"), ((await narrow.ReceiveAsync()).Payload, (await narrow.ReceiveAsync()).Payload));
+        await narrow.DisconnectAsync();
+        using var flat = await ConnectAsync(server.Port, _hello with { Login = ("flat", "n") });
+        for (var number = 0; number < MaxWaiting - 2; number++)
+        {
+            Assert.Equal($"{number}", await flat.TakeAsync());
+        }
+
+        await flat.DisconnectAsync();
         await ExpectCommandAsync(publisher, _hello);
     }
 
@@ -193,6 +236,7 @@ public sealed class HiddenSubscriptionTests(HiddenSubscriptionTests.Server serve
                   { user: all }
                   { user: narrow, password: n, permissions { subscribe: "open.>" } }
                   { user: flat, password: n, permissions { subscribe: "open.*" } }
+                  { user: below, password: n, permissions { subscribe: ["open.>", "closed.*.>"] } }
                   { user: denied, password: n, permissions { subscribe { deny: "closed.>" } } }
                 ] }
                 """;

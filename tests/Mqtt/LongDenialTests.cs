@@ -9,9 +9,10 @@ namespace Bayou.MqttTests;
 [Trait("Stage", "extended")]
 public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixture<LongDenialTests.Server>
 {
-    private const int MaxWaiting = 4000;
+    private const int MaxWaiting = 10_000;
 
     private readonly Hello _hello = Hello.Lasting(5);
+    private string _share = "";
     private int _count;
 
     [Theory, InlineData(false), InlineData(true)]
@@ -54,9 +55,22 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
         await VisitAsync("all", waiting);
     }
 
-    [Fact]
-    public async Task Beyond_max_waiting_the_oldest_go_and_the_client_stays()
+    [Theory, InlineData("no_a"), InlineData("no_a_in_g")]
+    public async Task A_shared_subscription_keeps_more_messages_than_a_record_lists(string user)
     {
+        _share = "$share/g/";
+        await SubscribeAsync("+");
+        List<string> posts = [.. await PublishAsync(8300, "a"), .. await PublishAsync(20, "a", "b", "x")];
+        await VisitAsync("no_ab", Of(posts, "x"));
+        await VisitAsync(user, Of(posts, "b"));
+        await VisitAsync("all", Of(posts, "a"));
+        await VisitAsync("all", []);
+    }
+
+    [Theory, InlineData(""), InlineData("$share/g/")]
+    public async Task Beyond_max_waiting_the_oldest_go_and_the_client_stays(string share)
+    {
+        _share = share;
         await SubscribeAsync("+");
         using var device = await ConnectAsync(server.Port, As("no_a"));
         var posts = await PublishAsync(MaxWaiting + 500, "a");
@@ -74,8 +88,8 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
         Assert.Equal(posts[^kept.Count..], kept);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task A_hidden_subscription_does_not_repeat_what_another_has_delivered(bool beginsLater)
+    [Theory, InlineData(false, false), InlineData(true, false), InlineData(false, true), InlineData(true, true)]
+    public async Task A_hidden_subscription_does_not_repeat_what_another_has_delivered(bool beginsLater, bool ends)
     {
         await SubscribeAsync(beginsLater ? ["+"] : ["+", "x"]);
         var kept = await PublishAsync(1, beginsLater ? "x" : "a");
@@ -87,12 +101,42 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
         await device.AckAsync(PubRec, message.Id);
         await device.ExpectAckAsync(PubRel, message.Id);
         await device.AckAsync(PubComp, message.Id);
-        await device.DisconnectAsync();
+        if (ends)
+        {
+            await device.UnsubscribeAsync($"{_hello.Id}/x");
+            kept.AddRange(await PublishAsync(1, "x"));
+        }
 
+        await device.DisconnectAsync();
         await VisitAsync("all", kept);
     }
 
-    [Theory, InlineData("deep_bx", 500), InlineData("deep_x", 1500)]
+    [Fact]
+    public async Task A_hidden_subscription_gets_only_what_an_ended_one_has_skipped()
+    {
+        await SubscribeAsync("#", "+", "x");
+        var posts = await PublishAsync(600, "a", "b");
+        await VisitAsync("flat_no_a", Of(posts, "b"));
+        using var device = await ConnectAsync(server.Port, As("flat_no_a"));
+        await device.UnsubscribeAsync($"{_hello.Id}/+");
+        await device.DisconnectAsync();
+        await VisitAsync("only_x", []);
+        await VisitAsync("all", Of(posts, "a"));
+    }
+
+    [Fact]
+    public async Task A_subscription_that_gains_its_level_has_served_only_the_topics_below()
+    {
+        await SubscribeAsync("deep/#", "x");
+        using var device = await ConnectAsync(server.Port, As("deep_x"));
+        await device.SubscribeAsync($"{_hello.Id}/deep/c/#", 2);
+        await device.DisconnectAsync();
+        var posts = await PublishAsync(1, "deep/c", "deep/c/d");
+        await VisitAsync("deep_x", Of(posts, "deep/c/d"));
+        await VisitAsync("all", Of(posts, "deep/c"));
+    }
+
+    [Theory, InlineData("deep_bx", 1500), InlineData("deep_x", 1500)]
     public async Task A_refused_level_keeps_its_messages_and_holds_up_no_allowed_topic(string user, int count)
     {
         await SubscribeAsync("deep/+/#", "deep/b", "x");
@@ -108,7 +152,7 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
     private async Task SubscribeAsync(params string[] filters)
     {
         using var device = await ConnectAsync(await server.GetPortAsync(), _hello);
-        await device.SubscribeAsync(Array.ConvertAll(filters, filter => ($"{_hello.Id}/{filter}", 2)));
+        await device.SubscribeAsync(Array.ConvertAll(filters, filter => ($"{_share}{_hello.Id}/{filter}", 2)));
         await device.DisconnectAsync();
     }
 
@@ -156,6 +200,7 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
                 authorization { timeout: 120, users: [
                   { user: all }
                   { user: no_a, password: p, permissions { subscribe { deny: "*.a" } } }
+                  { user: no_a_in_g, password: p, permissions { subscribe { deny: "*.a g" } } }
                   { user: no_b, password: p, permissions { subscribe { deny: "*.b" } } }
                   { user: no_ab, password: p, permissions { subscribe { deny: ["*.a", "*.b"] } } }
                   { user: flat_no_a, password: p, permissions { subscribe { allow: "*.*", deny: "*.a" } } }

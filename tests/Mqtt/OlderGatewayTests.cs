@@ -33,12 +33,12 @@ public sealed class OlderGatewayTests
 
     /// <summary>That gateway would not understand a pass, and repeat all that the client has got behind the skipped messages.</summary>
     [Fact, Trait("Stage", "extended")]
-    public async Task Denied_messages_are_listed_while_the_older_gateway_runs()
+    public async Task Denied_messages_are_listed_longer_while_the_older_gateway_runs_and_none_is_lost()
     {
+        const int Page = 800;
         var (routePort, hello) = (FreePort.Find(), Hello.Lasting());
         await using var server = new MqttServer
         {
-            MoreMqtt = "max_waiting: 10",
             More = $$"""
                 server_name: new
                 cluster { name: mixed, listen: "127.0.0.1:{{routePort}}" }
@@ -54,15 +54,37 @@ public sealed class OlderGatewayTests
 
         using var device = await ConnectAsync(server.Port, hello with { Login = ("no_a", "p") });
         using var publisher = await ConnectAsync(server.Port);
-        await publisher.PublishAsync("a", "first");
-        await publisher.PublishAsync("a", "second");
+        await PublishAsync(from: 0);
         await publisher.PublishAsync("x", "saves the session", qos: 2);
-        await device.ReceiveAsync();
+        var saving = await device.ReceiveAsync();
 
         await using var nats = await server.ConnectNatsAsync();
         var sessions = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_sessions");
         var record = await sessions.GetAsync(new() { LastBySubj = OwnStreamTests.SessionSubjectOf(hello.Id) });
         Assert.DoesNotContain("\"passes\"", Encoding.UTF8.GetString(record.Message.Data.Span), StringComparison.Ordinal);
+
+        await device.AckAsync(PubRec, saving.Id);
+        await device.ExpectAckAsync(PubRel, saving.Id);
+        await device.AckAsync(PubComp, saving.Id);
+        await PublishAsync(from: Page);
+        await PublishAsync(from: 2 * Page);
+        await publisher.PublishAsync("x", "behind them");
+        await device.TakeAsync();
+        await device.DisconnectAsync();
+        using var back = await ConnectAsync(server.Port, hello);
+        for (var number = 1; number <= 3 * Page; number++)
+        {
+            Assert.Equal($"{number}", await back.TakeAsync());
+        }
+
+        async Task PublishAsync(int from)
+        {
+            await publisher.SendAsync([.. Enumerable.Range(from + 1, Page).SelectMany(id => publisher.EncodePublish("a", $"{id}", 1, id))]);
+            for (var id = from + 1; id <= from + Page; id++)
+            {
+                await publisher.ExpectAckAsync(PubAck, id);
+            }
+        }
     }
 
     private static async Task JoinAsync(TcpClient gateway, MqttServer server, int routePort)

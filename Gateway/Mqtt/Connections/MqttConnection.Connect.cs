@@ -112,7 +112,7 @@ internal sealed partial class MqttConnection
         _maxUnreleased = _isVersion5 ? Math.Min(ReceiveMaximum, fitting) : fitting;
         var session = _session = new Session(stored, account.Stores, writer, _output, window, Fail)
         {
-            MaxHiddenLag = Options.Mqtt.MaxWaiting,
+            MaxWaiting = Options.Mqtt.MaxWaiting,
             WithheldDropped = CountWithheldDropped,
         };
         Resubscribe(stored.Record, end);

@@ -134,7 +134,7 @@ internal sealed partial class MqttConnection
             {
                 _subscriptions.Set(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
             }
-            else if (Listen(record with { HiddenAt = null }, out var subscription) is var refusal && refusal == ReasonCode.Success)
+            else if (Listen(record, out var subscription) is var refusal && refusal == ReasonCode.Success)
             {
                 _subscriptions.Set(subscription!);
             }
@@ -185,7 +185,8 @@ internal sealed partial class MqttConnection
                 NoLocal = requested.NoLocal || (_isBridge && !TopicFilter.IsShared(requested.Filter)),
                 RetainAsPublished = requested.RetainAsPublished || _isBridge,
                 Identifier = packet.Identifier,
-                HasHadParent = reading?.HasHadParent == true,
+                HasHadParent = former is { IsHidden: false, Record.HasHadParent: true },
+                ParentAfter = reading?.ParentAfter ?? 0,
                 Since = reading?.Since ?? end,
                 ServedAfter = reading?.ServedAfter,
             };
@@ -377,9 +378,7 @@ internal sealed partial class MqttConnection
             }
         }
 
-        // It has served no message of a level that it gets only now.
-        var gainsParent = granted.Count > 1 && record is { ReadsLog: true, HasHadParent: false } && group is null;
-        record = gainsParent ? record with { HasHadParent = true, ServedAfter = null } : record;
+        record = granted.Count > 1 && record is { ReadsLog: true, HasHadParent: false } ? _session!.GainParent(record) : record;
         subscription = new SessionSubscription(record, isParentDenied ? filter : filter with { Patterns = [.. granted] }) { IsParentDenied = isParentDenied };
         return ReasonCode.Success;
     }

@@ -17,9 +17,6 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// </summary>
 internal sealed partial class Session
 {
-    /// <summary>Each save lists the withheld deliveries, so they are no more than those of a usual window.</summary>
-    private const int MaxWithheld = 1024;
-
     private static readonly SubjectPermissions Unrestricted = new();
 
     /// <summary>The oldest comes first.</summary>
@@ -30,21 +27,13 @@ internal sealed partial class Session
 
     private byte[][] _deniedPatterns = [];
 
-    /// <summary><see cref="_denied"/> together with <see cref="SessionRecord.OnceDenied"/>.</summary>
-    private string[] _everDenied;
-
     /// <summary>The right to subscribe under which this connection has withheld messages, or given them back to a shared subscription; null if none.</summary>
-    private volatile SubjectPermissions? _withheldUnder;
+    private SubjectPermissions? _withheldUnder;
 
-    /// <summary>See <see cref="SessionRecord.Passed"/>.</summary>
-    private long _passedCount;
-
-    /// <summary>Called when a limit has dropped withheld messages.</summary>
+    /// <summary>Called when a withheld message is dropped, because the record has room neither for it nor for a pass.</summary>
     public required Action WithheldDropped { private get; init; }
 
     private SubjectPermissions Right => RightOf(_output.Connection.Permissions);
-
-    private int WithheldLimit => Math.Min(MaxWithheld, _stores.Sessions.MaxDeliveries);
 
     private uint DeniedChecksum => Checksum.Crc32C(Encoding.UTF8.GetBytes(string.Join('\n', _denied.Order(StringComparer.Ordinal))));
 
@@ -54,7 +43,7 @@ internal sealed partial class Session
         lock (_gate)
         {
             var right = Right;
-            SetDenied(_denied.Intersect(right.Deny, StringComparer.Ordinal), endsWait: false);
+            SetDenied(_denied.Intersect(right.Deny, StringComparer.Ordinal));
             PlanPass();
             return IsPersistent && _withheldUnder is { } former
                 && !(former.Allow.SequenceEqual(right.Allow, StringComparer.Ordinal) && former.Deny.SequenceEqual(right.Deny, StringComparer.Ordinal));
@@ -82,19 +71,18 @@ internal sealed partial class Session
     }
 
     /// <summary>Under the lock.</summary>
-    private void SetDenied(IEnumerable<string> patterns, bool endsWait)
+    private void SetDenied(IEnumerable<string> patterns)
     {
         _denied = [.. patterns];
-        _everDenied = [.. _everDenied.Union(_denied, StringComparer.Ordinal)];
         _deniedPatterns = Array.ConvertAll(_denied, Encoding.UTF8.GetBytes);
         foreach (var member in _members)
         {
-            member.SetDenied(DeniedChecksum, endsWait);
+            member.Rights = DescribeRights(member.Subscription);
         }
     }
 
     /// <summary>Notes that permissions have refused a subject; true if that is new to the session.</summary>
-    private bool NoteDenial(byte[] subject, ConnectionPermissions? permissions, bool isAgain)
+    private bool NoteDenial(byte[] subject, ConnectionPermissions? permissions)
     {
         lock (_gate)
         {
@@ -106,7 +94,6 @@ internal sealed partial class Session
                 }
             }
 
-            _passedCount = _withheldUnder is null && !isAgain ? 0 : _passedCount;
             _withheldUnder ??= RightOf(permissions);
         }
 
@@ -126,7 +113,7 @@ internal sealed partial class Session
             return;
         }
 
-        var isNew = !waiting.IsRetained && NoteDenial(waiting.Subject, permissions, isAgain: waiting.Again is not null);
+        var isNew = !waiting.IsRetained && NoteDenial(waiting.Subject, permissions);
         lock (_gate)
         {
             if (_inFlight.GetValueOrDefault(delivery.Record.Id) != delivery)
@@ -145,44 +132,15 @@ internal sealed partial class Session
             (delivery.IsOpen, delivery.IsWithheld) = (false, true);
             _openCount--;
             _withheld.Add(delivery);
+            SaveSoon();
 
-            // A repetition is listed already, and a window may be larger than usual. Half of the packet ids stay free.
-            if (_withheld.Count <= (waiting.Again is null ? WithheldLimit : Math.Min(short.MaxValue, _stores.Sessions.MaxDeliveries)))
+            // Half of the packet ids stay free.
+            if (_withheld.Count <= Math.Min(short.MaxValue, _stores.Sessions.MaxDeliveries))
             {
                 return;
             }
 
             Drop(_withheld[0]);
-        }
-
-        WithheldDropped();
-    }
-
-    /// <summary>Counts a new message. The log keeps all of them behind a withheld one, so at a limit the denial is taken as meant.</summary>
-    private void CountPassed()
-    {
-        if (_withheldUnder is null)
-        {
-            return;
-        }
-
-        lock (_gate)
-        {
-            if (++_passedCount <= MaxHiddenLag)
-            {
-                return;
-            }
-
-            SetDenied(Right.Deny, endsWait: true);
-            var hasSkipped = _skippedAfter is not null;
-            (_withheldUnder, _skippedAfter) = (null, null);
-            PlanPass();
-            if (_withheld.Count == 0 && !hasSkipped)
-            {
-                return;
-            }
-
-            _withheld.ToList().ForEach(Drop);
         }
 
         WithheldDropped();

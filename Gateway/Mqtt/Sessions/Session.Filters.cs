@@ -52,6 +52,7 @@ internal sealed partial class Session
                 }
             }
 
+            NoteEnded(changes.Select(static change => change.Subscription).Where(one => table.Find(one.Record.Filter) is null));
             if (_savedFilterBytes is null)
             {
                 _savedFilterBytes = _filterBytes;

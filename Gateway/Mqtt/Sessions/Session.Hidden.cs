@@ -2,41 +2,39 @@ using Bayou.Gateway.Mqtt.Stores;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>Keeps the subscriptions that this connection may not use, with their messages, since the permission may come back.</summary>
+/// <summary>
+/// Keeps the subscriptions that this connection may not use, with their messages, since the permission may come back. All that a permission keeps from the
+/// client has one limit: the record names its part of the log, and the sweeper cuts that to the session's newest <c>max_waiting</c> messages.
+/// </summary>
 internal sealed partial class Session
 {
-    /// <summary>See <see cref="SessionRecord.PassedHidden"/>.</summary>
-    private long _passedHiddenCount;
-
-    /// <summary>The sequence up to which the hidden subscriptions have lost their messages, because too many waited.</summary>
+    /// <summary>The sequence up to which the sweeper has cut.</summary>
     private ulong _hiddenDroppedUpTo;
 
-    /// <summary>How many messages of the others may pass a hidden subscription. Without a limit it would hold them all in the log for ever.</summary>
-    public int MaxHiddenLag { private get; init; }
+    /// <summary>The hidden subscriptions whose messages wait in the log for this session.</summary>
+    private IEnumerable<SessionSubscription> HiddenReaders =>
+        _index.HiddenCount == 0 ? [] : Subscriptions.Where(static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null });
 
-    /// <summary>Whether the log keeps messages for a hidden subscription, or skipped ones.</summary>
-    public bool KeepsHidden => _skippedAfter is not null
-        || (_index.HiddenCount > 0 && Array.Exists(Subscriptions, static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null }));
-
-    /// <summary>Drops the messages that the client may not have up to a sequence; false if the others have not come that far either.</summary>
-    public async Task<bool> TryDropHiddenAsync(ulong last)
+    /// <summary>Drops the messages that the client may not have, up to a sequence but not beyond the others. Returns how far; 0 if none was kept.</summary>
+    public async Task<ulong> DropHiddenAsync(ulong last)
     {
         lock (_gate)
         {
-            if (_isEnded || (_readsLog && FindPosition() < last))
+            last = _readsLog ? Math.Min(last, FindPosition()) : last;
+            if (_isEnded || FindHiddenAfter() is not { } after || after >= last)
             {
-                return false;
+                return 0;
             }
 
             (_read, _hiddenDroppedUpTo) = (Math.Max(_read, last), Math.Max(_hiddenDroppedUpTo, last));
-            _skippedAfter = _skippedAfter < last ? last : _skippedAfter;
-            _withheld.FindAll(one => one.Record.Sequence <= last).ForEach(Drop);
+            _skippedAfter = _lastSkipped <= last ? null : _skippedAfter < last ? last : _skippedAfter;
+            ListDeliveries(areKept: true).Where(one => one.Record.Sequence <= last).ToList().ForEach(Drop);
             SaveSoon();
         }
 
         _wake.Set();
         await SaveIfDueAsync();
-        return true;
+        return last;
     }
 
     private bool IsOnlyForHidden(byte[] subject)
@@ -45,47 +43,57 @@ internal sealed partial class Session
         return covering.Length > 0 && Array.TrueForAll(covering, static one => one.IsHidden);
     }
 
+    /// <summary>Under the lock: the deliveries that hold the log, either those that a permission keeps from the client or the others.</summary>
+    private IEnumerable<Delivery> ListDeliveries(bool areKept) =>
+        _inFlight.Values.Where(one => one is { Member: null, Record: { IsRetained: false, IsReleased: false } } && (one.IsHidden || one.IsWithheld) == areKept);
+
+    /// <summary>Under the lock: see <see cref="HiddenRange.After"/>; null if nothing is kept.</summary>
+    private ulong? FindHiddenAfter() => HiddenReaders.Select(one => (ulong?)Math.Max(one.Record.Since, _hiddenDroppedUpTo))
+        .Concat(ListDeliveries(areKept: true).Select(static one => (ulong?)one.Record.Sequence - 1)).Append(_skippedAfter).Min();
+
+    /// <summary>Under the lock: puts a record's position back to the messages that a permission keeps, and notes what the client has got beyond it.</summary>
+    private SessionRecord KeepUnsent(SessionRecord record)
+    {
+        if (_index.HiddenCount == 0 && _withheldUnder is null && _servedUntil == 0 && record.Hidden is null)
+        {
+            return record;
+        }
+
+        var read = record.Position;
+        var pass = _skippedAfter < read ? _pass! with { Until = read, Hidden = ListHidden() } : null;
+        var kept = KeepHidden(record with { Position = Math.Min(read, _skippedAfter ?? read) });
+        var passes = Array.FindAll(pass?.AddTo(_passes) ?? _passes, one => one.Until > kept.Position);
+        var until = ListDeliveries(areKept: false).Select(static one => one.Record.Sequence - 1).Append(read).Min();
+        return kept with
+        {
+            Hidden = FindHiddenAfter() is { } after ? new HiddenRange(after, until) : null,
+            Passes = passes.Length > 0 ? passes : null,
+            LastSkipped = passes.Length > 0 ? _lastSkipped : 0,
+            Served = RecordServed(kept.Position, read, passes),
+        };
+    }
+
     /// <summary>Under the lock: puts a record's position back to the hidden subscriptions. The others note in <c>Since</c> how far they have come.</summary>
     private SessionRecord KeepHidden(SessionRecord record)
     {
-        // A record at a hub has no room for notes on very many subscriptions. The hidden ones then share a count, and one that overlaps gets its own copy.
-        var hasRoom = record.Subscriptions.Length <= _stores.Sessions.MaxDeliveries;
-        var hidden = (_index.HiddenCount == 0 ? [] : Subscriptions).Where(static one => one is { IsHidden: true, Record.ReadsLog: true })
-            .Select(one => one.Record with { HiddenAt = hasRoom ? one.Record.HiddenAt ?? _record.PassedHidden : null })
-            .ToDictionary(static one => one.Filter, StringComparer.Ordinal);
+        var hidden = HiddenReaders.ToDictionary(static one => one.Record.Filter, static one => one.Record, StringComparer.Ordinal);
         if (hidden.Count == 0)
         {
             return record;
         }
 
-        var (position, lag) = (record.Position, (ulong)MaxHiddenLag);
-        var limit = position > lag && _readsLog ? position - lag : 0;
-        var isOver = hidden.Values.ToLookup(one => IsOverLimit(one, _passedHiddenCount));
-        var oldest = Math.Max(_hiddenDroppedUpTo, Math.Min(limit, isOver[false].Min(static one => (ulong?)one.Since) ?? limit));
-
-        // Open deliveries do not name their subscription. While one is within the limit, they go only as another one passes it.
-        var passing = isOver[true].Where(one => !IsOverLimit(one, _record.PassedHidden)).Select(static one => one.Since);
-        var oldestSent = Math.Max(_hiddenDroppedUpTo, isOver.Contains(false) ? Math.Min(limit, passing.DefaultIfEmpty().Max()) : limit);
+        // A record at a hub has no room for notes on very many subscriptions. A hidden one that overlaps another then gets its own copy.
+        var hasRoom = record.Subscriptions.Length <= _stores.Sessions.MaxDeliveries;
         var since = hidden.Values.Min(static one => one.Since);
         var kept = record with
         {
-            Position = Math.Min(position, Math.Max(oldest, since)),
-            PassedHidden = _passedHiddenCount,
-            Subscriptions = Array.ConvertAll(record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? MoveOn(one)),
-
-            // The client may hold the packet id of a dropped delivery of QoS 2, so that one is released.
-            Sent = [.. record.Sent.Where(sent => sent.Qos == 2 || !IsDropped(sent)).Select(sent => IsDropped(sent) ? sent with { IsReleased = true } : sent)],
+            Position = Math.Min(record.Position, Math.Max(_hiddenDroppedUpTo, since)),
+            Subscriptions = Array.ConvertAll(record.Subscriptions, one => hidden.GetValueOrDefault(one.Filter) ?? one with
+            {
+                Since = Math.Max(one.Since, record.Position),
+                ServedAfter = one.Qos > 0 && hasRoom ? one.ServedAfter ?? one.Since : null,
+            }),
         };
-        return oldest > since ? kept.AfterDrop() : kept;
-
-        bool IsOverLimit(SubscriptionRecord one, long passedCount) => passedCount - (one.HiddenAt ?? 0) > MaxHiddenLag;
-
-        SubscriptionRecord MoveOn(SubscriptionRecord one) => one with
-        {
-            Since = Math.Max(one.Since, position),
-            ServedAfter = one.Qos > 0 && hasRoom ? one.ServedAfter ?? one.Since : null,
-        };
-
-        bool IsDropped(DeliveryRecord sent) => !sent.IsRetained && sent.Sequence <= oldestSent && _inFlight[sent.Id].IsHidden;
+        return _hiddenDroppedUpTo > since ? kept.AfterDrop() : kept;
     }
 }

@@ -333,11 +333,6 @@ internal sealed partial class Session : ILogReader
         var published = new PublishedMessage { Subject = waiting.Subject, Headers = headers, Payload = message.Payload };
         var age = life is null ? 0 : AgeOf(message);
         var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: !waiting.IsFirst);
-        if (waiting is { Again: null, IsRetained: false, IsCopy: false })
-        {
-            CountPassed();
-        }
-
         var (isExpired, permissions) = (waiting.IsFirst && age >= life && age > 0, _output.Connection.Permissions);
         if (!isExpired && !MayReceive(permissions, published))
         {
@@ -556,8 +551,7 @@ internal sealed partial class Session : ILogReader
         lock (_gate)
         {
             // With very many filters, it is cheaper to read the few messages that a SUBSCRIBE has kept back together with those of other sessions.
-            // Beside a hidden subscription, those would count as having passed it.
-            var isNear = _readsLog && _index is { Count: > PageLength, HiddenCount: 0 } && _stores.Log.Position <= _read + PageLength;
+            var isNear = _readsLog && _index.Count > PageLength && _stores.Log.Position <= _read + PageLength;
             (subscriptions, missed, changeCount) = (isNear ? null : Subscriptions, _missed, _changeCount);
             after = Math.Max(_read, subscriptions?.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
         }
@@ -595,7 +589,6 @@ internal sealed partial class Session : ILogReader
     private void TakeFromLog(StoredMessage message)
     {
         _read = message.Sequence;
-        _passedHiddenCount++;
         var matched = Match(_index, Key, message);
         if ((matched is not null && message.Sequence <= _servedUntil ? MatchUnserved(message, matched.Subject) : matched) is { } waiting)
         {

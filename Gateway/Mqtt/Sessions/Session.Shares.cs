@@ -51,14 +51,19 @@ internal sealed partial class Session
             {
                 if (_memberships.TryGetValue(filter, out var member))
                 {
-                    member.Subscription = subscription;
+                    (member.Subscription, member.Rights) = (subscription, DescribeRights(subscription));
                     continue;
                 }
 
                 var entry = new MemberRecord { Id = Chance.Random.NextInt64(), Session = Key, Epoch = _epoch, Server = shares.Server, Window = _window };
-                entry = entry with { Denied = DeniedChecksum };
-                _memberships[filter] = member = shares.Add(
-                    filter, share => new(share, entry, isResumed, _wake.Set, Expel) { Subscription = subscription, MaxMembers = maxMembers, IsBusy = IsBusy });
+                var rights = DescribeRights(subscription);
+                _memberships[filter] = member = shares.Add(filter, share => new(share, entry, isResumed, _wake.Set, Expel)
+                {
+                    Subscription = subscription,
+                    Rights = rights,
+                    MaxMembers = maxMembers,
+                    IsBusy = IsBusy,
+                });
                 _members.Add(member);
                 changed.Add(member);
             }
@@ -94,6 +99,21 @@ internal sealed partial class Session
     }
 
     private void Expel() => _ = Task.Run(async () => _fail(await ExplainLossAsync(isOfShare: true)));
+
+    /// <summary>Under the lock.</summary>
+    private MemberRights DescribeRights(SessionSubscription subscription)
+    {
+        var (patterns, group) = subscription.Filter;
+        string[] barred = [.. ListBarred(Right.Deny), .. subscription.IsParentDenied ? patterns[1..] : []];
+        var isNew = subscription is { IsParentDenied: true, Record.HasHadParent: true } || ListBarred(Right.Deny.Except(_denied, StringComparer.Ordinal)).Any();
+        return new MemberRights(DeniedChecksum, barred, isNew);
+
+        // A second word names the queue groups for which an entry holds.
+        IEnumerable<string> ListBarred(IEnumerable<string> deny) => deny
+            .Select(static entry => entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+            .Where(words => words is [_] || (words is [_, var name] && (name == group || Wildcards.Covers(name, group))))
+            .SelectMany(words => patterns.Select(pattern => Wildcards.Intersect(words[0], pattern))).OfType<string>();
+    }
 
     /// <inheritdoc cref="MemberRecord.IsBusy"/>
     private bool IsBusy(ShareMember member)
@@ -142,8 +162,7 @@ internal sealed partial class Session
             else if (!subscription.Matches(subject)
                 || !MayReceive(permissions, new PublishedMessage { Subject = subject, Headers = message.Headers }, shareName))
             {
-                CountPassed();
-                member.Refuse(message.Sequence, isForNow: NoteDenial(subject, permissions, isAgain: false));
+                member.Refuse(message.Sequence, isForNow: NoteDenial(subject, permissions));
             }
             else
             {

@@ -53,12 +53,12 @@ internal sealed partial class Session : IDisposable
         (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
         (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
         (IsPersistent, _epoch, _attempts, _writer) = (_record.Expiry > 0, stored.Version, new(_record.Attempts ?? []), writer);
-        _everDenied = [.. _record.Denied ?? [], .. _record.OnceDenied ?? []];
-        SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny, endsWait: false);
-        (_passedCount, _passedHiddenCount) = (_record.Passed, _record.PassedHidden);
-        _passes = _record.Passes ?? [];
+        SetDenied(IsPersistent ? (_record.Denied ?? []).Intersect(Right.Deny, StringComparer.Ordinal) : Right.Deny);
+        (_passes, _lastSkipped) = (_record.Passes ?? [], _record.LastSkipped);
+        _served = Array.ConvertAll(
+            _record.Served ?? [], static one => (new SessionSubscription(one.Subscription, TopicFilter.Parse(one.Subscription.Filter)!), one.Pass));
         _servedUntil = _record.Subscriptions.Where(static one => one.ServedAfter is not null).Select(static one => one.Since)
-            .Concat(_passes.Select(static pass => pass.Until)).DefaultIfEmpty().Max();
+            .Concat(_passes.Select(static pass => pass.Until)).Concat(_served.Select(static one => one.Pass.Until)).DefaultIfEmpty().Max();
         foreach (var sent in _record.Sent)
         {
             _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
@@ -247,6 +247,17 @@ internal sealed partial class Session : IDisposable
         return _record;
     }
 
+    /// <summary>Finds out why the connection has lost its session, or a shared subscription. Only a limit takes the latter and leaves the session.</summary>
+    public async Task<MqttException> ExplainLossAsync(bool isOfShare)
+    {
+        var reading = Volatile.Read(ref _isEnded) ? Task.FromResult(default(StoredSession)) : _stores.Sessions.ReadAsync(Key);
+        await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var stored = reading.IsCompletedSuccessfully ? (await reading).Record : null;
+        return stored is not null && (stored.WasOverLimit || (isOfShare && stored.Server == _record.Server))
+            ? new MqttException(ReasonCode.QuotaExceeded, "the client leaves a message unacknowledged, with more than mqtt.max_waiting behind it")
+            : new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session");
+    }
+
     public void Dispose()
     {
         lock (_gate)
@@ -279,17 +290,6 @@ internal sealed partial class Session : IDisposable
         return true;
     }
 
-    /// <summary>Finds out why the connection has lost its session, or a shared subscription. Only a limit takes the latter and leaves the session.</summary>
-    private async Task<MqttException> ExplainLossAsync(bool isOfShare)
-    {
-        var reading = Volatile.Read(ref _isEnded) ? Task.FromResult(default(StoredSession)) : _stores.Sessions.ReadAsync(Key);
-        await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var stored = reading.IsCompletedSuccessfully ? (await reading).Record : null;
-        return stored is not null && (stored.WasOverLimit || (isOfShare && stored.Server == _record.Server))
-            ? new MqttException(ReasonCode.QuotaExceeded, "the client leaves a message unacknowledged, with more than mqtt.max_waiting behind it")
-            : new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session");
-    }
-
     /// <summary>Under the lock.</summary>
     private ulong FindPosition()
     {
@@ -313,8 +313,6 @@ internal sealed partial class Session : IDisposable
             Received = _received.Count == 0 || !IsPersistent ? null : new(_received),
             Attempts = _attempts.Count == 0 ? null : new(_attempts),
             Denied = IsPersistent && _denied.Length > 0 ? _denied : null,
-            Passed = _withheldUnder is null ? 0 : _passedCount,
-            PassedHidden = 0,
         });
     }
 

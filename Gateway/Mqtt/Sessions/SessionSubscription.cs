@@ -68,8 +68,8 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     public bool Claims(ReadOnlySpan<byte> subject) => record.HasHadParent ? Covers(subject) : Matches(subject);
 
     /// <summary>Whether a message of the log was its own while it was not hidden.</summary>
-    public bool HasClaimed(ReadOnlySpan<byte> subject) =>
-        filter.Group is null && (record.HasHadParent ? Covers(subject) : TopicFilter.Matches(_patterns[0], subject));
+    public bool HasClaimed(ReadOnlySpan<byte> subject, ulong sequence) =>
+        filter.Group is null && (record.HasHadParent && sequence > record.ParentAfter ? Covers(subject) : TopicFilter.Matches(_patterns[0], subject));
 
     /// <summary>Whether its filter matches a subject, even if it is hidden or the level is denied.</summary>
     public bool Covers(ReadOnlySpan<byte> subject)

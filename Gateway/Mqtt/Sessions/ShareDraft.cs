@@ -3,7 +3,7 @@ using Bayou.Gateway.Mqtt.Stores;
 namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>The next version of a shared subscription's record, and the rules by which members come, go and get messages.</summary>
-internal sealed class ShareDraft
+internal sealed partial class ShareDraft
 {
     /// <summary>Most open messages of all members together, since each write of the record lists them.</summary>
     private const int MaxOpen = 16_384;
@@ -12,12 +12,12 @@ internal sealed class ShareDraft
     private const int OpenBytes = 64;
 
     private readonly int _maxOpen;
+    private readonly int _maxRecordBytes;
     private readonly MemberList _members;
     private readonly SortedSet<ulong> _returned;
     private readonly Dictionary<ulong, InboxRecord> _inboxes;
     private readonly Predicate<string> _isReachable;
     private ulong _kept;
-    private long _passed;
 
     /// <param name="stored">The current version; null if there is none.</param>
     /// <param name="isReachable">Whether a server can be reached. Members at the others get no messages.</param>
@@ -26,8 +26,9 @@ internal sealed class ShareDraft
     {
         var share = stored?.Share ?? new();
         (_members, _returned, Position, _isReachable) = (new(share.Members), [.. share.Returned], stored?.Position ?? 0, isReachable);
-        (_kept, _passed, _inboxes) = (share.Kept, share.Passed, share.ListInboxes());
-        _maxOpen = Math.Clamp(maxRecordBytes / OpenBytes, 1, MaxOpen);
+        (_kept, _inboxes, _passes, _lastSkipped) = (share.Kept, share.ListInboxes(), stored?.Passes ?? [], stored?.LastSkipped ?? 0);
+        (_maxOpen, _maxRecordBytes) = (Math.Clamp(maxRecordBytes / OpenBytes, 1, MaxOpen), maxRecordBytes);
+        MoveTo(Position);
     }
 
     /// <summary>Every message up to this sequence has been dealt.</summary>
@@ -39,7 +40,7 @@ internal sealed class ShareDraft
     /// <summary>Whether members have completed messages, which may be stored later.</summary>
     public bool HasProgress { get; private set; }
 
-    /// <summary>The number of messages that a limit has dropped, although a member that may have them could still come.</summary>
+    /// <summary>The number of messages that were dropped for lack of room in the record, although a member that may have them could still come.</summary>
     public int DroppedCount { get; private set; }
 
     /// <summary>The server of the member that gets the next message; null if no member has room.</summary>
@@ -77,7 +78,7 @@ internal sealed class ShareDraft
         if (isFirst)
         {
             _returned.Clear();
-            Position = Math.Max(Position, end);
+            MoveTo(end);
         }
 
         _members.Add(member);
@@ -110,14 +111,21 @@ internal sealed class ShareDraft
         }
     }
 
-    /// <summary>Takes a member's <see cref="MemberRecord.Denied"/>, <see cref="MemberRecord.Waits"/> and <see cref="MemberRecord.Sending"/>.</summary>
-    public void Describe(long id, uint denied, bool waits, IReadOnlySet<ulong> sending)
+    /// <summary>Takes a member's rights, <see cref="MemberRecord.Waits"/> and <see cref="MemberRecord.Sending"/>.</summary>
+    public void Describe(long id, MemberRights rights, bool waits, IReadOnlySet<ulong> sending)
     {
         if (_members.Find(id) is { Server: not null } former)
         {
-            var member = former with { Denied = denied, Waits = waits, Sending = sending.Count == 0 ? [] : Array.FindAll(former.Taken, sending.Contains) };
+            var hasRoom = rights.Barred.Sum(static pattern => pattern.Length + 3) <= MaxPatternBytes / _members.Count;
+            var member = former with
+            {
+                Denied = rights.Denied,
+                Barred = rights.Barred.Length > 0 && hasRoom ? rights.Barred : null,
+                Waits = waits || rights.IsNew,
+                Sending = sending.Count == 0 ? [] : Array.FindAll(former.Taken, sending.Contains),
+            };
             _members.Replace(member);
-            MustBeStored |= member.Sending.Except(former.Sending).Any();
+            MustBeStored |= member.Sending.Except(former.Sending).Any() || !member.Barred.AsSpan().SequenceEqual(former.Barred);
         }
     }
 
@@ -150,12 +158,19 @@ internal sealed class ShareDraft
         }
     }
 
-    /// <summary>Gives up the messages up to a sequence that have not been dealt.</summary>
+    /// <summary>Gives up the messages up to a sequence that have not been dealt, or that all members have refused.</summary>
     public void DropWaiting(ulong last)
     {
         if (last > Position && _members.Count > 0)
         {
-            (Position, MustBeStored) = (last, true);
+            MoveTo(last);
+            MustBeStored = true;
+        }
+
+        if (_kept <= last && _returned.Contains(_kept))
+        {
+            _returned.RemoveWhere(sequence => sequence <= last);
+            (_kept, MustBeStored) = (_returned.Min, true);
         }
     }
 
@@ -171,34 +186,35 @@ internal sealed class ShareDraft
         _members.Remove(id);
         if (stays && member.Window > 0)
         {
-            _members.Add(member with { Server = null, Taken = [], Refused = [], Sending = [], Waits = false });
+            _members.Add(member with { Server = null, Taken = [], Refused = [], Sending = [], Barred = null, Waits = false });
         }
 
         MustBeStored = true;
     }
 
     /// <summary>Deals the returned messages and then new ones to the members in turn, as far as they have room.</summary>
-    /// <param name="next">The next messages after <see cref="Position"/>. Those that are not wanted are passed over.</param>
-    /// <param name="maxWaiting">Most messages that are dealt while an older one is kept, since the log keeps them all with it.</param>
-    public void Deal(IEnumerable<(ulong Sequence, bool IsWanted)> next, int maxWaiting = int.MaxValue)
+    /// <param name="next">The next messages after the start of the plan. Those that are not wanted are passed over.</param>
+    /// <param name="plan">The result of <see cref="PlanPass"/>. Without one, the messages begin after <see cref="Position"/>.</param>
+    public void Deal(IEnumerable<(ulong Sequence, string Subject, bool IsWanted)> next, PassRecord? plan = null)
     {
         var hands = ListRooms().Select(static one => new Hand(one.Member, one.Room)).ToList();
-        if (hands.Count > 0 && _returned.Count > 0)
+        var keptCount = hands.Count > 0 && _returned.Count > 0 ? LimitKept(DealReturned(hands), hands.Count) : 0;
+        var read = plan?.Until ?? Position;
+        foreach (var (sequence, subject, isWanted) in next)
         {
-            LimitKept(DealReturned(hands), _maxOpen / (hands.Count + 1), maxWaiting);
-        }
-
-        foreach (var (sequence, isWanted) in next)
-        {
-            if (isWanted && (_returned.Count >= _maxOpen || !TryGive(hands, sequence)))
+            var (isDue, isSkipped) = isWanted ? Judge(sequence, subject, plan) : default;
+            if (isDue && (_returned.Count - keptCount >= _maxOpen || !TryGive(hands, sequence)))
             {
                 break;
             }
 
-            (Position, MustBeStored) = (sequence, true);
-            _passed += _kept > 0 ? 1 : 0;
+            _lastSkipped = isSkipped ? Math.Max(_lastSkipped, sequence) : _lastSkipped;
+            Position = Position < read ? Position : isSkipped ? sequence - 1 : sequence;
+            (read, MustBeStored) = (sequence, true);
         }
 
+        _passes = Position < read ? (plan! with { Until = read }).AddTo(_passes) : _passes;
+        MoveTo(Position);
         foreach (var hand in hands)
         {
             _members.Remove(hand.Member.Id);
@@ -216,7 +232,7 @@ internal sealed class ShareDraft
             return new SessionRecord { ClientId = filter, Log = log, Position = Position, Share = new() };
         }
 
-        var share = new ShareRecord { Members = [.. _members.All], Returned = [.. _returned], Kept = _kept, Passed = _passed };
+        var share = new ShareRecord { Members = [.. _members.All], Returned = [.. _returned], Kept = _kept };
         if (_members.All.Any(static member => member.Refused.Length > 0))
         {
             var open = share.ListOpen().ToHashSet();
@@ -236,6 +252,9 @@ internal sealed class ShareDraft
             Subscriptions = [new SubscriptionRecord { Filter = filter, Qos = 2 }],
             Log = log,
             Position = Position,
+            Hidden = FindHidden(),
+            Passes = _passes.Length > 0 ? _passes : null,
+            LastSkipped = _passes.Length > 0 ? _lastSkipped : 0,
             Share = share,
         };
     }
@@ -261,8 +280,7 @@ internal sealed class ShareDraft
     /// <summary>Returns the messages that all hands have refused, and that are kept. They are dropped if every member would refuse them for good.</summary>
     private List<ulong> DealReturned(List<Hand> hands)
     {
-        var (denials, kept) = (hands.Select(static hand => hand.Member.Denied).ToHashSet(), new List<ulong>());
-        var isAwaited = _members.All.Any(member => member.Window > 0 && (member.Waits || !denials.Contains(member.Denied)));
+        var (isAwaited, kept) = (IsAwaited(hands.Select(static hand => hand.Member)), new List<ulong>());
         foreach (var sequence in _returned.ToList())
         {
             var isRefused = hands.TrueForAll(hand => hand.Refused.Contains(sequence));
@@ -278,19 +296,6 @@ internal sealed class ShareDraft
         }
 
         return kept;
-    }
-
-    /// <summary>Drops the oldest of too many kept messages, and all once too many others have passed them.</summary>
-    private void LimitKept(List<ulong> kept, int maxCount, int maxWaiting)
-    {
-        if (kept is [var oldest, ..] && oldest != _kept)
-        {
-            (_kept, _passed) = (oldest, 0);
-        }
-
-        DroppedCount = _passed > maxWaiting ? kept.Count : Math.Max(0, kept.Count - maxCount);
-        _returned.ExceptWith(kept.Take(DroppedCount));
-        MustBeStored |= DroppedCount > 0;
     }
 
     /// <summary>The members that are subscribed and can be reached, in their turn, with the number of messages that each takes.</summary>

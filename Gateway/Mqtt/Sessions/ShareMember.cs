@@ -26,7 +26,6 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     private readonly HashSet<ulong> _sending = [];
     private readonly Dictionary<ulong, InboxRecord> _moving = [];
     private HashSet<ulong> _taken = [];
-    private uint _denied = joining.Denied;
     private bool _waits;
     private bool _isSubscribed = true;
 
@@ -43,6 +42,8 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
     /// <summary>The subscription with its newest options.</summary>
     public required SessionSubscription Subscription { get; set; }
+
+    public required MemberRights Rights { private get; set; }
 
     /// <summary>The number of members at which it is refused.</summary>
     public required int MaxMembers { private get; init; }
@@ -132,15 +133,6 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         share.Wake();
     }
 
-    /// <summary>Takes a new <see cref="MemberRecord.Denied"/>, which covers all that it has refused if it <paramref name="endsWait"/>.</summary>
-    public void SetDenied(uint denied, bool endsWait)
-    {
-        lock (_gate)
-        {
-            (_denied, _waits) = (denied, _waits && !endsWait);
-        }
-    }
-
     /// <summary>Stores that messages are about to be sent with QoS 2; false if they are not this member's any more.</summary>
     /// <param name="sequences">The messages.</param>
     /// <param name="inbox">The inbox into which they move first; null if they are sent as they are.</param>
@@ -186,7 +178,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             }
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
-            draft.Describe(Id, _denied, _waits, _stays is null ? _sending : Nothing);
+            draft.Describe(Id, Rights, _waits, _stays is null ? _sending : Nothing);
             draft.SetBusy(Id, isBusy);
             draft.BeginMoves(Id, _moving);
             if (_stays is { } stays)
@@ -223,3 +215,9 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         }
     }
 }
+
+/// <summary>The topics of a shared subscription that a member's user may not have.</summary>
+/// <param name="Denied">See <see cref="MemberRecord.Denied"/>.</param>
+/// <param name="Barred">See <see cref="MemberRecord.Barred"/>.</param>
+/// <param name="IsNew">Whether its session has had some of them before.</param>
+internal sealed record MemberRights(uint Denied, string[] Barred, bool IsNew);

@@ -20,6 +20,9 @@ internal sealed partial class SharedSubscription : ILogReader
     private const int PageLength = 1024;
     private const int MaxTries = 64;
 
+    /// <summary>Messages that are read at least while some are skipped or were dealt before, since these take no room and each deal costs a write.</summary>
+    private const int PassPageLength = 128;
+
     private readonly Lock _gate = new();
     private readonly SharedSubscriptions _all;
     private readonly AccountStores _stores;
@@ -44,7 +47,9 @@ internal sealed partial class SharedSubscription : ILogReader
     private bool _isWoken, _isStale = true, _isDue, _hasFailed;
 
     private volatile bool _isFollowing;
-    private volatile bool _hasReturned;
+
+    /// <summary>Whether messages that were given back or skipped wait to be dealt.</summary>
+    private volatile bool _hasOlder;
 
     /// <summary>The newest message that the log has offered, and the sequence up to which none is left to deal.</summary>
     private ulong _offered, _dealt;
@@ -75,6 +80,8 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>The longest wait for other servers to make their changes.</summary>
     private TimeSpan TurnTime => CallTimes.Of(_stores.Time).StepTimeout / 8;
 
+    private ulong? StoredReach => _stored.Record is { } record ? ShareDraft.ReachOf(record.Position, record.Passes) : null;
+
     /// <summary>The key of the record, which no client id has.</summary>
     public static string KeyOf(string filter) => "share-" + SessionStore.KeyOf(filter);
 
@@ -98,7 +105,7 @@ internal sealed partial class SharedSubscription : ILogReader
     /// <summary>Called when a member has room again.</summary>
     public void WakeIfBehind()
     {
-        if (_hasReturned || Volatile.Read(ref _offered) > Volatile.Read(ref _dealt))
+        if (_hasOlder || Volatile.Read(ref _offered) > Volatile.Read(ref _dealt))
         {
             Wake();
         }
@@ -304,9 +311,12 @@ internal sealed partial class SharedSubscription : ILogReader
         {
             // A scan for a filter that begins with a wildcard also finds the topics with "$", which MQTT keeps from it.
             var skipsDollar = SubjectRules.BeginsWithWildcard(Encoding.UTF8.GetBytes(_patterns[0]));
-            var undealt = (await ReadUndealtAsync(draft)).Select(message =>
-                (message.Sequence, !(skipsDollar && message.Subject.StartsWith('$')) && !ServedGroups.HasEither(message.Headers, _name, _group)));
-            draft.Deal(undealt, _all.MaxWaiting);
+            var plan = draft.PlanPass();
+            var undealt = (await ReadUndealtAsync(draft, plan?.Until ?? draft.Position)).Select(message => (
+                message.Sequence,
+                message.Subject,
+                !(skipsDollar && message.Subject.StartsWith('$')) && !ServedGroups.HasEither(message.Headers, _name, _group)));
+            draft.Deal(undealt, plan);
         }
 
         if (!draft.MustBeStored && !(isDue && draft.HasProgress))
@@ -339,16 +349,17 @@ internal sealed partial class SharedSubscription : ILogReader
         }
     }
 
-    private async Task<StoredMessage[]> ReadUndealtAsync(ShareDraft draft)
+    private async Task<StoredMessage[]> ReadUndealtAsync(ShareDraft draft, ulong after)
     {
         var offered = Volatile.Read(ref _offered);
-        if (offered <= Math.Max(draft.Position, _dealt))
+        if (after == draft.Reach && offered <= Math.Max(after, _dealt))
         {
             return [];
         }
 
-        var page = await _stores.Log.Stream.ScanAsync(_patterns, draft.Position, Math.Min(draft.Room, PageLength));
-        if (page.Messages.Length == 0 && draft.Position == _stored.Record?.Position)
+        var count = Math.Clamp(draft.Room, draft.Position < draft.Reach ? PassPageLength : 0, PageLength);
+        var page = await _stores.Log.Stream.ScanAsync(_patterns, after, count);
+        if (page.Messages.Length == 0 && after == StoredReach)
         {
             Volatile.Write(ref _dealt, offered);
         }
@@ -360,8 +371,8 @@ internal sealed partial class SharedSubscription : ILogReader
     {
         _stored = stored with { Record = stored.Record?.In(_stores.Log.Id) };
         _inboxes = _stored.Record?.Share?.ListInboxes() ?? [];
-        _hasReturned = _stored.Record?.Share is { Returned.Length: > 0 };
-        Volatile.Write(ref _dealt, Math.Max(_dealt, _stored.Record?.Position ?? 0));
+        _hasOlder = _stored.Record is { Share.Returned.Length: > 0 } or { Passes: not null };
+        Volatile.Write(ref _dealt, Math.Max(_dealt, StoredReach ?? 0));
     }
 
     private IEnumerable<string> ListServers() =>

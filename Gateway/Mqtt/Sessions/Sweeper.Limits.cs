@@ -38,6 +38,13 @@ internal sealed partial class Sweeper
         var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
         var passed = openCount == 0 ? [] : await CountPassedAsync(entry, record);
         var (waitingCount, passedExcess) = (waiting.Sum(static one => one.Count), passed.Sum(static one => one.Count) - openCount - max);
+
+        // A client is not slow for the messages that it may not have. But an older open message with too many behind it comes first.
+        if (record.Hidden is { } hidden && (hidden.After <= entry.Floor || passedExcess <= 0) && await TryLimitHiddenAsync(entry, record, hidden))
+        {
+            return false;
+        }
+
         if (waitingCount <= max && passedExcess <= 0)
         {
             // The time of a client goes on with its next connection, or one that often reconnects would never be late.
@@ -47,14 +54,6 @@ internal sealed partial class Sweeper
             }
 
             return true;
-        }
-
-        // A client is not slow for the messages that it may not have.
-        if (passedExcess <= 0 && owners.Find(entry.Session.Key)?.Session is { KeepsHidden: true } session && CountExcess(waiting) is > 0 and var excess
-            && await session.TryDropHiddenAsync(await SkipAsync(waiting, excess)))
-        {
-            CountDrop(record, excess);
-            return false;
         }
 
         var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
@@ -80,6 +79,55 @@ internal sealed partial class Sweeper
 
         return false;
     }
+
+    /// <summary>
+    /// Gives up what a permission keeps, as far as it is not among the session's newest messages. Those that the client has got count too, since the log keeps
+    /// them behind the others. False if nothing was to do here, or the other limits are to be checked as well.
+    /// </summary>
+    private async Task<bool> TryLimitHiddenAsync(Entry entry, SessionRecord record, HiddenRange hidden)
+    {
+        var (after, session) = (Math.Max(hidden.After, entry.Floor), record.Server is null ? null : owners.Find(entry.Session.Key)?.Session);
+        if (session is null && (record.Server is not null || hidden.Until <= after))
+        {
+            return false;
+        }
+
+        List<Stretch> held = [new(entry.Patterns, after, await CountAsync(entry.Patterns, after))];
+        if (CountExcess(held) is not (> 0 and var excess))
+        {
+            return false;
+        }
+
+        var wanted = await SkipAsync(held, excess);
+        var last = session is null ? Math.Min(wanted, hidden.Until) : await session.DropHiddenAsync(wanted);
+        if (record.Share is not null)
+        {
+            shares.Dismiss(record.ClientId, new Dismissal(Id: 0, Stays: true) { KeepsConnection = true, DroppedUpTo = last });
+        }
+        else if (session is null)
+        {
+            var cut = WithoutSent(record, one => !one.IsRetained && one.Sequence <= last);
+            last = await AbandonAsync(entry.Session, cut with { Position = Math.Max(record.Position, last) }) ? last : 0;
+        }
+
+        if (last > 0)
+        {
+            stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+            LogHiddenDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, excess);
+        }
+
+        return last == wanted || record is { Server: null, Share: null };
+    }
+
+    /// <summary>The client may hold the packet id of a dropped delivery of QoS 2, so that one is released.</summary>
+    private static SessionRecord WithoutSent(SessionRecord record, Predicate<DeliveryRecord> isDropped) => record.AfterDrop() with
+    {
+        Sent =
+        [
+            .. record.Sent.Where(one => one is { Qos: 2, IsUnsent: false } || !isDropped(one))
+                .Select(one => isDropped(one) ? one with { IsReleased = true } : one),
+        ],
+    };
 
     /// <summary>
     /// Counts the messages between a session's oldest open one and its position. A subscription that is made again, or stands beside a hidden one, is recorded
@@ -146,11 +194,10 @@ internal sealed partial class Sweeper
     private async Task DropUpToAsync(StoredSession session, ulong position, long count)
     {
         var record = session.Record!;
-        var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
 
         // The log keeps all that is behind a message which a member has given back.
         var share = record.Share is null ? null : record.Share with { Returned = [] };
-        if (await AbandonAsync(session, record.AfterDrop() with { Position = position, Sent = [.. sent], Share = share }, isOverLimit: true))
+        if (await AbandonAsync(session, WithoutSent(record, IsDropped) with { Position = position, Share = share }, isOverLimit: true))
         {
             CountDrop(record, count + (record.Share?.Returned.Length ?? 0));
         }
@@ -162,8 +209,7 @@ internal sealed partial class Sweeper
     /// <summary>Disconnects a client, and drops its open messages up to a sequence. The log keeps all that it has acknowledged behind them.</summary>
     private async Task DropPassedAsync(Entry entry, SessionRecord record, ulong last)
     {
-        var sent = record.Sent.Where(one => one.Qos == 2 || !IsDropped(one)).Select(one => IsDropped(one) ? one with { IsReleased = true } : one);
-        if (await AbandonAsync(entry.Session, record.AfterDrop() with { Sent = [.. sent] }, isOverLimit: true))
+        if (await AbandonAsync(entry.Session, WithoutSent(record, IsDropped), isOverLimit: true))
         {
             CountDisconnect(record, record.Sent.Count(one => !one.IsReleased && IsDropped(one)));
         }
@@ -237,6 +283,10 @@ internal sealed partial class Sweeper
 
     [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
     private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
+
+    [LoggerMessage(3453, LogLevel.Warning,
+        "MQTT session {Client} in account {Account} has lacked a permission for more than {Limit} messages: dropped any denied ones among the oldest {Count}")]
+    private static partial void LogHiddenDropped(ILogger logger, string client, string account, int limit, long count);
 
     /// <summary>A part of the log that begins after a sequence, with the number of its messages that match some patterns.</summary>
     private sealed record Stretch(string[] Patterns, ulong After, long Count);

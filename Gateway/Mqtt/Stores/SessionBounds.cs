@@ -52,6 +52,7 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
     {
         var bounds = this;
         return record.Position > Log || Array.Exists(record.Sent, IsBeyond) || Array.Exists(record.Passes ?? [], pass => pass.Until > bounds.Log)
+            || record.Hidden?.Until > Log || Array.Exists(record.Served ?? [], one => one.Pass.Until > bounds.Log)
             || Array.Exists(record.Subscriptions, subscription => subscription.Since > bounds.Log || subscription.RetainedAfter > bounds.Retained);
     }
 
@@ -63,6 +64,8 @@ internal readonly record struct SessionBounds(ulong Version, ulong Log, ulong Re
         {
             Position = Math.Min(record.Position, Log),
             Passes = record.Passes?.Select(pass => pass with { Until = Math.Min(pass.Until, bounds.Log) }).ToArray(),
+            Served = record.Served?.Select(one => one with { Pass = one.Pass with { Until = Math.Min(one.Pass.Until, bounds.Log) } }).ToArray(),
+            Hidden = record.Hidden is { } hidden ? hidden with { Until = Math.Min(hidden.Until, Log) } : null,
             Share = record.Share?.UpTo(Log),
             Sent =
             [

@@ -64,17 +64,17 @@ internal sealed record SessionRecord
     /// <summary>The patterns that every connection of the session was denied; null for none. Their messages are not kept for it.</summary>
     public string[]? Denied { get; init; }
 
-    /// <summary>The patterns that have left <see cref="Denied"/>, until no hidden subscription is behind the others; null for none.</summary>
-    public string[]? OnceDenied { get; init; }
-
-    /// <summary>The messages that have passed since another denial first withheld one.</summary>
-    public long Passed { get; init; }
-
-    /// <summary>The messages that the session has read from the log since a subscription was hidden; 0 while none is.</summary>
-    public long PassedHidden { get; init; }
+    /// <summary>The part of the log that is kept only because a permission may come back; null for none.</summary>
+    public HiddenRange? Hidden { get; init; }
 
     /// <summary>The ranges that connections have read beyond <see cref="Position"/>, where a new denial holds that; null for nothing.</summary>
     public PassRecord[]? Passes { get; init; }
+
+    /// <summary>The newest sequence that one of the <see cref="Passes"/> has skipped; 0 without any.</summary>
+    public ulong LastSkipped { get; init; }
+
+    /// <summary>The messages beyond <see cref="Position"/> that the client has got by subscriptions which have ended since; null for none.</summary>
+    public ServedRecord[]? Served { get; init; }
 
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
@@ -93,9 +93,11 @@ internal sealed record SessionRecord
         Log = log,
         Position = 0,
         Sent = [],
+        Hidden = null,
         Passes = null,
+        Served = null,
         Share = Share?.UpTo(0),
-        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0, ServedAfter = null, RetainedUntil = null }),
+        Subscriptions = Array.ConvertAll(Subscriptions, static one => one with { Since = 0, ServedAfter = null, ParentAfter = 0, RetainedUntil = null }),
     };
 
     /// <summary>The session once messages of the log were dropped for it. Unfinished retained reads can no longer leave later values to the log.</summary>
@@ -107,6 +109,14 @@ internal sealed record SessionRecord
         ? new SessionRecord { ClientId = ClientId, Will = Will, Epoch = Epoch }
         : this with { Server = null, Left = now };
 }
+
+/// <summary>A part of the log in which each message of a session is either done with, or kept from its client by a permission.</summary>
+/// <param name="After">The sequence before the oldest message that may be kept.</param>
+/// <param name="Until">The sequence before the oldest message that the client may have and has not completed.</param>
+internal sealed record HiddenRange(ulong After, ulong Until);
+
+/// <summary>A subscription that has ended, and has served the messages of a pass after its <see cref="SubscriptionRecord.Since"/>.</summary>
+internal sealed record ServedRecord(SubscriptionRecord Subscription, PassRecord Pass);
 
 /// <summary>A subscription, with the options that were granted.</summary>
 internal sealed record SubscriptionRecord
@@ -140,8 +150,8 @@ internal sealed record SubscriptionRecord
     /// <summary>The first <see cref="Since"/>, if that has moved on beside a hidden subscription. The client has got the messages between the two.</summary>
     public ulong? ServedAfter { get; init; }
 
-    /// <summary><see cref="SessionRecord.PassedHidden"/> when it was hidden; null if it is not, or the record has no room for this.</summary>
-    public long? HiddenAt { get; init; }
+    /// <summary>How far earlier connections had read when it gained the level above. It has served no message of that level up to there.</summary>
+    public ulong ParentAfter { get; init; }
 
     /// <summary>The sequence after which retained messages are still to be sent; null if none are.</summary>
     public ulong? RetainedAfter { get; init; }

@@ -55,7 +55,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <summary>Limit on the open deliveries of a session, and that on its withheld ones. Each kind has a third of that rest.</summary>
     public int MaxDeliveries => Math.Max(1, stream.MaxMessageBytes / 12 / DeliveryBytes);
 
-    /// <summary>Limit on the <see cref="SessionRecord.Passes"/>, which take the room of half the withheld deliveries.</summary>
+    /// <summary>Limit on the passes and <see cref="SessionRecord.Served"/>, which take the room of half the withheld deliveries.</summary>
     public int MaxPassBytes => MaxDeliveries * DeliveryBytes / 2;
 
     public int MaxRecordBytes => stream.MaxMessageBytes;

@@ -15,9 +15,6 @@ internal sealed record ShareRecord
     /// <summary>The oldest of these that was kept although all connected members had refused it; 0 for none.</summary>
     public ulong Kept { get; init; }
 
-    /// <summary>The messages that have been dealt since then.</summary>
-    public long Passed { get; init; }
-
     /// <summary>The open messages whose move into an inbox has begun. Any member that is dealt one of them finishes that move.</summary>
     public MoveRecord[] Moves { get; init => field = value ?? []; } = [];
 
@@ -73,7 +70,10 @@ internal sealed record MemberRecord
     /// <summary>The sequences that it has given back because its user may not have them.</summary>
     public ulong[] Refused { get; init => field = value ?? []; } = [];
 
-    /// <summary>Whether it has refused some for a denial that is new to its session, and so may get the right back.</summary>
+    /// <summary>The patterns within the filter that its user may not have; null for none, or if the record has no room for them.</summary>
+    public string[]? Barred { get; init; }
+
+    /// <summary>Whether it refuses some for a denial that is new to its session, and so may get the right back.</summary>
     public bool Waits { get; init; }
 
     /// <summary>The checksum of its session's <see cref="SessionRecord.Denied"/>. Members with the same one refuse the same messages for good.</summary>

@@ -36,6 +36,15 @@ public sealed class MqttPermissionsWorkload(World world) : MqttWorkload(world)
             _restricted.Add(valve);
         }
 
+        var group = new SharedGroup(Fleet, new MqttFilter($"$share/pumps/{Root}/command/+", Random.Next(1, 3)));
+        for (var count = Random.Next(1, 4); count > 0; count--)
+        {
+            var pump = AddDevice("pump", MqttHello.Forever, login: login, inbox: group.Inbox);
+            pump.Publishes = false;
+            pump.Subscriptions.Add(group.Filter);
+            _restricted.Add(pump);
+        }
+
         AddDevice("controller", MqttHello.Forever).Subscriptions.Add(new MqttFilter($"{Root}/#", Qos: 1));
     }
 

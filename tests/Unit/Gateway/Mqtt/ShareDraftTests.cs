@@ -43,7 +43,7 @@ public sealed class ShareDraftTests
             draft.Join(Member(id, $"session{id}", epoch: 1) with { Window = 1024 }, isResumed: false, end: 0);
         }
 
-        draft.Deal(Enumerable.Range(1_000_000, 4096).Select(static sequence => ((ulong)sequence, true)));
+        draft.Deal(Enumerable.Range(1_000_000, 4096).Select(static sequence => ((ulong)sequence, "t", true)));
         Assert.InRange(JsonSerializer.SerializeToUtf8Bytes(draft.ToRecord("$share/a/b", log: 1), SessionJson.Default.SessionRecord).Length, 1000, 4000);
     }
 
@@ -53,7 +53,7 @@ public sealed class ShareDraftTests
         var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = [4] }, Member(2, "b", epoch: 1));
         draft.Join(Member(3, "a", epoch: 3), isResumed: true, end: 9);
         draft.Join(Member(4, "a", epoch: 2), isResumed: true, end: 9);
-        draft.Deal([(6, true)]);
+        draft.Deal([(6, "t", true)]);
         Assert.Equal([(2L, 4ul), (3L, 6ul)], MembersOf(draft).Select(static member => (member.Id, member.Taken.Single())));
     }
 
@@ -78,31 +78,58 @@ public sealed class ShareDraftTests
     {
         var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = [4] }, Member(2, "b", epoch: 1) with { Server = null, Denied = deniedToAbsent });
         draft.Settle(1, Nothing, new HashSet<ulong> { 4 }, isSubscribed: true);
-        draft.Describe(1, denied: 7, waits, Nothing);
+        draft.Describe(1, new MemberRights(7, [], IsNew: false), waits, Nothing);
         draft.Deal([]);
         Assert.Equal((isKept, 0), (draft.ToRecord("$share/g/t", log: 1).Share!.Returned is [4], draft.DroppedCount));
     }
 
-    [Theory]
-    [InlineData(1, 3, 0)]
-    [InlineData(1, 2, 1)]
-    [InlineData(8200, 3, 8)]
-    public void KeptMessages_AreLimitedInNumber_AndByThoseThatPassThem(int count, int maxWaiting, int dropped)
+    [Fact]
+    public void RefusedMessages_HoldUpNoOthers_AndStayUntilTheSweeperCuts()
     {
-        ulong[] taken = [.. Enumerable.Range(1, count).Select(static number => (ulong)number)];
+        ulong[] taken = [.. Enumerable.Range(1, 20_000).Select(static number => (ulong)number)];
         var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = taken, Waits = true });
         draft.Settle(1, Nothing, taken.ToHashSet(), isSubscribed: true);
-        draft.Deal([(9001, true), (9002, true), (9003, true)], maxWaiting);
-        draft = new ShareDraft(draft.ToRecord("$share/g/t", log: 1), static _ => true);
-        draft.Deal([], maxWaiting);
-        Assert.Equal(taken[dropped..], draft.ToRecord("$share/g/t", log: 1).Share!.Returned);
+        draft.Deal([(20_001, "t", true)]);
+        draft.DropWaiting(100);
+        var record = draft.ToRecord("$share/g/t", log: 1);
+        Assert.Equal(taken[100..], record.Share!.Returned);
+        Assert.Equal(new HiddenRange(100, 20_001), record.Hidden);
+    }
+
+    [Fact]
+    public void EachMessage_IsDealtOnce_HoweverTheRightsChange()
+    {
+        string[] subjects = ["a.a", "a.b", "b.a", "b.b"];
+        string[][] rights = [[], ["a.*"], ["*.a"], ["a.*", "*.a"], ["a.b", "b.>"], [">"]];
+        for (var seed = 0; seed < 100; seed++)
+        {
+            var (random, dealt) = (new Random(seed), new List<ulong>());
+            var log = Enumerable.Range(3, 300).Select(number => (Sequence: 2 * (ulong)number, subjects[random.Next(subjects.Length)], true)).ToList();
+            var draft = DraftOf(Member(1, "a", epoch: 1), Member(2, "b", epoch: 1));
+            for (var round = 0; round < 100; round++)
+            {
+                foreach (var member in MembersOf(draft))
+                {
+                    dealt.AddRange(member.Taken);
+                    draft.Settle(member.Id, member.Taken.ToHashSet(), Nothing, isSubscribed: true);
+                    draft.Describe(member.Id, new MemberRights(0, rights[round < 40 ? random.Next(rights.Length) : 0], IsNew: true), waits: false, Nothing);
+                }
+
+                var plan = draft.PlanPass();
+                draft.Deal([.. log.Where(one => one.Sequence > (plan?.Until ?? draft.Position)).Take(random.Next(10, 30))], plan);
+                draft = new ShareDraft(draft.ToRecord("$share/g/t", log: 1), static _ => true);
+            }
+
+            Assert.Equal(log.Select(static one => one.Sequence), dealt.Order());
+            Assert.Null(draft.ToRecord("$share/g/t", log: 1).Hidden);
+        }
     }
 
     [Fact]
     public void MessageThatALostMemberMayHaveSentWithQos2_GoesToNoOther()
     {
         var draft = DraftOf(Member(1, "a", epoch: 1) with { Taken = [3, 4] }, Member(2, "b", epoch: 1));
-        draft.Describe(1, denied: 0, waits: false, new HashSet<ulong> { 3 });
+        draft.Describe(1, new MemberRights(0, [], IsNew: false), waits: false, new HashSet<ulong> { 3 });
         Assert.True(draft.MustBeStored);
         draft.Dismiss(1, stays: false);
         Assert.Equal([4ul], draft.ToRecord("$share/g/t", log: 1).Share!.Returned);
