@@ -16,11 +16,12 @@ public sealed class StalledClientTests
         var reasons = await Task.WhenAll(
             StallAsync(Hello.Lasting(5), "", "lasting"),
             StallAsync(new Hello(5), "", "clean"),
+            StallAsync(Hello.Lasting(5), "", "fenced", retains: true),
             StallAsync(new Hello(5) { Properties = [0x21, .. Two(1)] }, "", "full", passingCount: 0),
             StallAsync(Hello.Lasting(5), "$share/g/", "member"));
-        Assert.Equal([0x97, 0x97, 0x97, 0x97], reasons);
+        Assert.Equal([0x97, 0x97, 0x97, 0x97, 0x97], reasons);
 
-        async Task<int> StallAsync(Hello hello, string share, string topic, int passingCount = 30)
+        async Task<int> StallAsync(Hello hello, string share, string topic, int passingCount = 30, bool retains = false)
         {
             using var client = await ConnectAsync(server.Port, hello);
             await client.SubscribeAsync(share + topic, 1);
@@ -36,9 +37,15 @@ public sealed class StalledClientTests
                 }
             }
 
-            var (first, body) = (await client.ReadAsync(Timeouts.Long))!.Value;
-            Assert.Equal(0xE0, first);
-            return body[0];
+            (byte First, byte[] Body) packet = (0, []);
+            await Eventually.HoldsAsync(async () =>
+            {
+                await client.SendAsync(retains ? client.EncodePublish("state", "on", qos: 1, id: 1, flags: 1) : []);
+                packet = (await client.ReadAsync(Timeouts.Long))!.Value;
+                return packet.First != PubAck;
+            });
+            Assert.Equal(0xE0, packet.First);
+            return packet.Body[0];
         }
     }
 }

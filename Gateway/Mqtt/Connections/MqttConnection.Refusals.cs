@@ -79,7 +79,13 @@ internal sealed partial class MqttConnection : IHeldPublisher
         }
     }
 
-    void IHeldPublisher.Fail(Exception exception) => Fail(exception);
+    void IHeldPublisher.Fail(Exception exception) => _ = ExplainAndFailAsync(exception);
+
+    /// <summary>A sweeper fences a connection as a takeover does, so only the stored session says which of them has refused a retained message.</summary>
+    private async Task ExplainAndFailAsync(Exception exception) =>
+        Fail(exception is MqttException { Reason: ReasonCode.SessionTakenOver } && _session is { } session && !Connection.IsClosed
+            ? await session.ExplainLossAsync(isOfShare: false)
+            : exception);
 
     /// <summary>Gives the messages that are refused for good their reasons, and adds those that wait for room to a list, which it makes if need be.</summary>
     private void TakeRefusals(ref List<RefusedPublish>? waiting)

@@ -328,7 +328,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         }
         catch (Exception exception)
         {
-            Fail(exception);
+            await ExplainAndFailAsync(exception);
         }
 
         Connection.Statistics.LastHeard = Moment.ReadMonotonic(Time);
