@@ -54,7 +54,7 @@ internal sealed partial class AwakeReplica
         _log = new ReplicaLog(entries, CaptureSnapshot);
         _journal = new JournalFeed(replica, services.Store, position.HardState);
         _applier = new EntryApplier(replica, services, position, machine);
-        _idle = new IdleClock(services.Options.HibernateTicks);
+        _idle = new IdleClock(services.Options.Tick * services.Options.HibernateTicks, services.Now);
         _pull = new SnapshotPull(replica, services);
         _recovery = new LogRecovery(replica, services);
         _lost = new LostMajority(replica, services, _recovery);
@@ -200,7 +200,7 @@ internal sealed partial class AwakeReplica
         (asleep, due) = (default, null);
         var isBusy = !_proposals.IsEmpty || !_reads.IsEmpty || !_journal.IsIdle || _pull.IsUnderWay || _repair.IsNeeded || _campaigns.IsPending
             || _replica.Promise.HasHeld || (IsLeading && (_replica.NeedsMembers || _machine.IsGettingReady));
-        if (!_idle.Tick(_node, isBusy) || !_node.TryHibernate(out asleep))
+        if (!_idle.Tick(_node, isBusy, _services.Now) || !_node.TryHibernate(out asleep))
         {
             return false;
         }

@@ -2,23 +2,24 @@ using Bayou.Raft;
 
 namespace Bayou.Replication;
 
-/// <summary>Counts a replica's idle ticks. A leader may sleep after a set number of them; a follower sleeps when its leader says so.</summary>
-internal sealed class IdleClock(int timeout)
+/// <summary>
+/// Measures how long a replica has been idle. A leader may sleep after a set time; a follower sleeps when its leader says so. Counting ticks would keep groups
+/// awake longest when too many are, since a worker that is behind leaves ticks out.
+/// </summary>
+internal sealed class IdleClock(TimeSpan timeout, long wokenAt)
 {
     private ulong _lastIndex;
-    private int _ticks;
+    private long _since = wokenAt;
 
     /// <summary>A tick has passed; true if the replica may try to sleep.</summary>
-    public bool Tick(RaftNode node, bool isBusy)
+    public bool Tick(RaftNode node, bool isBusy, long now)
     {
         if (isBusy || _lastIndex != node.LastIndex)
         {
-            _lastIndex = node.LastIndex;
-            _ticks = 0;
+            (_lastIndex, _since) = (node.LastIndex, now);
             return false;
         }
 
-        _ticks++;
-        return node.Role != RaftRole.Leader || _ticks >= timeout;
+        return node.Role != RaftRole.Leader || now - _since >= timeout.Ticks;
     }
 }

@@ -75,7 +75,14 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         // The other copies go for good, so the one that stays is read once before. Its damage may not have been met since this silo's start.
         var staysAlone = wanted.Voters is [var only] && only == node.Id && replica.Messages is not null;
         repair.IsVerified &= staysAlone;
-        if (MembershipPlan.Successor(node.ConfState, node.Id, wanted.Voters, IsCaughtUp) is { } successor)
+        if (wanted.AreMet(node.ConfState))
+        {
+            if (wanted.Leaving.Count > 0 && _reportTicks++ % ReportTicks == 0)
+            {
+                replica.Settled(replica.Group, wanted.Leaving);
+            }
+        }
+        else if (MembershipPlan.Successor(node.ConfState, node.Id, wanted.Voters, IsCaughtUp) is { } successor)
         {
             // One transfer at a time: the node gives up a successor that does not take over in time, and only then is another asked.
             if (node.TransferTarget == 0)
@@ -94,10 +101,6 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
             {
                 node.ProposeConfChange(change);
             }
-        }
-        else if (wanted.Leaving.Count > 0 && wanted.AreMet(node.ConfState) && _reportTicks++ % ReportTicks == 0)
-        {
-            replica.Settled(replica.Group, wanted.Leaving);
         }
     }
 

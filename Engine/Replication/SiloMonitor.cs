@@ -15,6 +15,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
     /// <summary>Ticks that a worker may be behind.</summary>
     private const int MaxLag = 3;
 
+    /// <summary>For each worker, the newest tick that had come when it ended its last one.</summary>
     private readonly long[] _handled = new long[workers.Count];
     private long _ticks;
     private long _tickedAt;
@@ -22,7 +23,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
     /// <summary>Suspects silent silos, ticks the workers and the balancer, and sends heartbeats. Any thread, one at a time.</summary>
     public void Tick()
     {
-        var tick = ++_ticks;
+        var tick = Interlocked.Increment(ref _ticks);
         var now = services.Now;
         NoticeLateness(now);
         var suspects = services.Liveness.Suspect(now);
@@ -35,8 +36,12 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                     onWorker.OnSiloLost(silo);
                 }
 
-                onWorker.Tick(now, services.Options.WakesPerTick);
-                Volatile.Write(ref _handled[onWorker.Number], tick);
+                // With thousands of groups awake a tick can outlast its period. Ticks that came meanwhile would pile up, and leave no time for other work.
+                if (tick > _handled[onWorker.Number])
+                {
+                    onWorker.Tick(now, services.Options.WakesPerTick);
+                    Volatile.Write(ref _handled[onWorker.Number], Volatile.Read(ref _ticks));
+                }
             }));
         }
 

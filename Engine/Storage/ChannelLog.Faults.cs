@@ -15,7 +15,10 @@ public sealed partial class ChannelLog
         {
             lock (_gate)
             {
-                return [.. _segments.Where(segment => segment.Fault is not null).Select(segment => segment.Fault!.Value)];
+                // Each replica that is awake asks in every tick.
+                return _segments.Exists(static segment => segment.Fault is not null)
+                    ? [.. _segments.Select(static segment => segment.Fault).OfType<SegmentFault>()]
+                    : [];
             }
         }
     }
