@@ -102,6 +102,7 @@ public sealed class RouteParserTests
     [InlineData("PING\r\n")]
     [InlineData("RS+ $G a\r\n")]
     [InlineData("INFO {}\r\n")]
+    [InlineData("RMSG $G a 0\r\n\r\n")]
     public void AnythingBeforeConnect_IsAViolationWhereItIsNeeded(string text)
     {
         var handler = new RecordingRouteHandler([], isConnectRequired: true);
@@ -109,6 +110,29 @@ public sealed class RouteParserTests
         Assert.Equal(ProtocolError.AuthorizationViolation, error);
         var status = NewParser().Parse("CONNECT {}\r\n"u8, ref handler, out _, out _, out _);
         Assert.Equal(ParseStatus.Complete, status);
+    }
+
+    /// <summary>Only the verb in capitals takes the short way through the parser.</summary>
+    [Theory]
+    [InlineData("RMSG", "rmsg", false)]
+    [InlineData("LMSG", "lmsg", true)]
+    public void Message_IsReadAlike_InEitherSpellingOfItsVerb(string usual, string other, bool isOfLeaf)
+    {
+        var word = Gen.OneOf(" a", " a", " a", " 2", " +", " |", " ", "\tb", "\r", " " + new string('c', 30));
+        Gen.Select(word.Array[0, 4], Gen.OneOf(0, 2, MaxPayload, MaxPayload + 1), Gen.OneOf("\r\n", "\r\n", "\n", "x\n")).ForAll((words, size, end) =>
+        {
+            var rest = $"{string.Concat(words)} {size}\r\n{new string('p', size)}{end}";
+            Assert.Equal(Read(other + rest), Read(usual + rest));
+        });
+
+        string Read(string text)
+        {
+            List<string> calls = [];
+            var handler = new RecordingRouteHandler(calls);
+            var status = new RouteParser<RecordingRouteHandler>(MaxControlLine, MaxPayload, isOfLeaf)
+                .Parse(Encoding.Latin1.GetBytes(text), ref handler, out var consumed, out var needed, out var error);
+            return $"{status} {consumed} {needed} {error} {string.Concat(calls)}";
+        }
     }
 
     /// <summary>The parser reads messages of the writer, wherever the input is cut.</summary>
