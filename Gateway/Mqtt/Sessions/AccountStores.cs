@@ -38,7 +38,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
         (_hub, _logger) = (hub, services.Logger);
         var (log, retained) = (Open(streams.Log), Open(streams.Retained));
         Sessions = new SessionStore(Open(streams.Sessions), log, retained, Time, services.Logger);
-        Log = new MessageLog(log);
+        Log = new MessageLog(log, Time);
         Unstored = new UnstoredValues(this, server);
         Retained = new RetainedMessages(retained, Time, Unstored.WhenStoredElsewhereAsync);
         LateValues = new LateValues(account.Router, Publishers);

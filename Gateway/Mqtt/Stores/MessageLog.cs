@@ -27,6 +27,15 @@ internal sealed class MessageLog
     /// <summary>Seconds for which a message stays after its expiry, so that a delivery that has begun is repeated to a client that is back soon.</summary>
     private const long ExpiredSeconds = 60;
 
+    /// <summary>A read with this many messages shows a busy log.</summary>
+    private const int BusyCount = 16;
+
+    /// <summary>
+    /// The pause before a busy log is read again. Each read costs a call, and a write to each subscriber, which the messages of several syncs then share.
+    /// </summary>
+    private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(1);
+
+    private readonly TimeProvider _time;
     private readonly Lock _gate = new();
     private readonly PatternTree<ILogReader> _index = new();
     private readonly Dictionary<ILogReader, HashSet<string>> _readers = [];
@@ -35,9 +44,9 @@ internal sealed class MessageLog
     private bool _isFollowing;
     private ulong _position;
 
-    public MessageLog(MqttStream stream)
+    public MessageLog(MqttStream stream, TimeProvider time)
     {
-        Stream = stream;
+        (Stream, _time) = (stream, time);
         _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
     }
 
@@ -138,9 +147,12 @@ internal sealed class MessageLog
     {
         try
         {
-            while (Offer(await Stream.FollowAsync(Position)))
+            while (await Stream.FollowAsync(Position) is var excerpt && Offer(excerpt))
             {
-                // Each answer leads to the next request.
+                if (excerpt is { Messages.Length: >= BusyCount, PendingCount: 0 })
+                {
+                    await Task.Delay(BusyPause, _time);
+                }
             }
         }
         catch (Exception exception)

@@ -43,7 +43,7 @@ public sealed partial class ConstantTimeTests
             DeadLetterEndpoints.LongestWork DirectGets.LongestWait HomeCalls.LongestHold JetStreamReceivers.LongestWait LiveStreamMigrationFinish.CatchUpTime
             LiveStreamMigrationFinish.QuietTime MqttConnection.LongestLeft PublishBacklog.Timeout RestoreAdministration.TimeLimit
             StanDeliveries.LongestWait StreamRestores.TimeLimit StreamingConnection.Silence SubscriptionPlan.FirstPark SubscriptionPlan.LongestPark
-            PassedPulls.Grace
+            MessageLog.BusyPause PassedPulls.Grace
             """,
         ["limits of an orderly stop"] = """
             LeaderJobs.StopTime SiloDeliveries.EndTimeout
