@@ -60,7 +60,7 @@ load() {
 
 # between <number> <number>: publishers at the first, subscribers at the second.
 between() {
-  load pubsub 20000 --server "nats://127.0.0.1:2461$1,nats://127.0.0.1:2461$2"
+  load pubsub 100000 --server "nats://127.0.0.1:2461$1,nats://127.0.0.1:2461$2"
   load request 1000 --server "nats://127.0.0.1:2461$1,nats://127.0.0.1:2461$2"
 }
 
