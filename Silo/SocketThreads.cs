@@ -8,8 +8,9 @@ namespace Bayou.Silo;
 /// </summary>
 /// <remarks>
 /// Such code must not block or run long, as it holds up every other socket of that thread. So code that may take long moves to the pool: the read loops of
-/// clients, routes and peer links, and the workers of replicas, after a certain amount of work; write loops, monitoring requests and anything that may block,
-/// at once. Orleans does so by itself. No lock is held while calling foreign code, such as the continuations of a task being completed, which run inline.
+/// clients, routes and peer links, and the workers of replicas, after a certain amount of work; write loops, TLS handshakes, monitoring requests and anything
+/// that may block, at once. Orleans does so by itself. No lock is held while calling foreign code, such as the continuations of a task being completed, which
+/// run inline.
 /// </remarks>
 internal static class SocketThreads
 {

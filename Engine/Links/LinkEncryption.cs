@@ -40,7 +40,7 @@ public sealed record LinkEncryption(Func<SslServerAuthenticationOptions> Accept,
             return plain;
         }
 
-        var secured = new SslStream(plain, leaveInnerStreamOpen: false);
+        var secured = HandshakeStream.Secure(plain);
         try
         {
             await handshake(secured);

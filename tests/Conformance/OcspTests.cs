@@ -10,6 +10,7 @@ namespace Bayou.Conformance;
 public sealed class OcspTests : IAsyncLifetime
 {
     private const string Plain = "CONNECT {\"verbose\":false}\r\n";
+    private const string Asking = "ocsp_peer { verify: true, ca_timeout: 30 }";
 
     private OcspResponder _responder = null!;
 
@@ -79,6 +80,44 @@ public sealed class OcspTests : IAsyncLifetime
             });
             await log.WaitForErrorAsync(cause);
         }
+    }
+
+    /// <summary>Only a process runs handshakes on the threads of its sockets. With a single one, the authority's answer needs the same thread.</summary>
+    [Fact]
+    public async Task ProcessWithOneThreadForSockets_ChecksItsClients()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartProcessAsync(directory, $"tls {{ {FilesOf("server")}, verify: true, {Asking} }}");
+        using var client = await TlsClient.ConnectAsync(server.Port, _responder.Certificates, "client");
+        Assert.Equal("", await client.RoundTripAsync(Plain));
+        Assert.NotEqual(0, _responder.QuestionCount);
+    }
+
+    [Fact]
+    public async Task ProcessWithOneThreadForSockets_ChecksTheServerThatItCalls()
+    {
+        using TemporaryDirectory ofHub = new(), ofLeaf = new();
+        var port = FreePort.Find();
+        await using var hub = await StartProcessAsync(ofHub, $"leafnodes {{ listen: 127.0.0.1:{port}, tls {{ {FilesOf("server")} }} }}");
+        await using var leaf =
+            await StartProcessAsync(ofLeaf, $"leafnodes {{ remotes: [{{ url: \"tls://127.0.0.1:{port}\", tls {{ {FilesOf("client")}, {Asking} }} }}] }}");
+        await leaf.WaitForLogAsync("Leafnode connection created");
+        Assert.Equal(1, _responder.QuestionCount);
+    }
+
+    private string FilesOf(string name) =>
+        $"cert_file: \"{_responder.Certificates.CertificateFile(name)}\", key_file: \"{_responder.Certificates.KeyFile(name)}\", "
+        + $"ca_file: \"{_responder.Certificates.CaFile}\", timeout: 60";
+
+    private static async Task<ServerProcess> StartProcessAsync(TemporaryDirectory directory, string settings)
+    {
+        await File.WriteAllTextAsync(directory.File("bayou.conf"), $"ocsp: false\n{settings}");
+        return await ServerProcess.StartAsync(new ServerLaunch
+        {
+            Directory = directory.File("data"),
+            Flags = ["-c", directory.File("bayou.conf")],
+            Wrapper = ["env", "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1"],
+        });
     }
 
     private static Task<TestServer> StartAsync(TlsOptions tls, OcspMode mode) =>

@@ -110,6 +110,13 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout);
             var result = await _input.ReadAsync(either.Token);
             _hasEnded = result is { IsCompleted: true, Buffer.IsEmpty: true };
+
+            // Off the socket's thread, for the same reason as in HandshakeStream.
+            if (!Thread.CurrentThread.IsThreadPoolThread)
+            {
+                await Task.Yield();
+            }
+
             return result;
         }
     }

@@ -43,7 +43,7 @@ internal sealed class PeerCall(INetwork network, ReceiveBufferPool pool, TimePro
     /// <summary>Encrypts the connection from here on.</summary>
     public Task SecureAsync(SslClientAuthenticationOptions options)
     {
-        var secured = new SslStream(Stream, leaveInnerStreamOpen: false);
+        var secured = HandshakeStream.Secure(Stream);
         _stream = secured;
         return secured.AuthenticateAsClientAsync(options, Cancellation);
     }
