@@ -54,6 +54,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Limits the delivery rate; null if messages are sent as fast as they are read.</summary>
     private DeliveryPace? _pace;
 
+    /// <summary>The last message whose gap is replayed. A later one would wait for as long as the stream had been quiet before it.</summary>
+    private ulong _replaysTo;
+
     /// <summary>Time until which the pace, or a worker of another consumer, holds back the next message.</summary>
     private long? _nextAt;
     private int _samples;
@@ -477,7 +480,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     [MemberNotNull(nameof(_plan), nameof(_gone))]
     private void Begin(ConsumerPlan plan)
     {
-        (_plan, plan.Selection) = (plan, _selection);
+        (_plan, plan.Selection, _replaysTo) = (plan, _selection, Channel.LastSequence);
         _gone = new GoneMessages(Channel, plan, End);
         if (_number is { } logged)
         {
@@ -824,8 +827,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     private DeliveryPace? PaceOf(ConsumerSettings settings) => settings is { BytesPerSecond: <= 0, IsPaced: false } ? null : new DeliveryPace(
         settings.IsPaced, settings.BytesPerSecond, Channel.Stream is { MaxMessageBytes: > 0 and var largest } ? largest : DefaultBurstBytes, Now);
 
-    /// <summary>The message's timestamp for pacing; null for a redelivery, which keeps no distance from other messages.</summary>
-    private long? StoredAt(in Record message) => message.Sequence > _plan.LastSent ? message.Timestamp : null;
+    /// <summary>The message's timestamp for pacing; null for a redelivery and after the replay, where messages keep no distance.</summary>
+    private long? StoredAt(in Record message) => message.Sequence > _plan.LastSent && message.Sequence <= _replaysTo ? message.Timestamp : null;
 
     /// <summary>Size of a message, including subject, headers and a fixed overhead.</summary>
     private static int SizeOf(in Record message) => message.Subject.Length + message.Headers.Length + message.Payload.Length + 64;

@@ -78,6 +78,20 @@ public sealed class ConsumerLifeTests
         await fixture.UntilAsync(async () => await fixture.Consumers.FindAsync("c") is null);
     }
 
+    /// <summary>The consumer's clock stands still, so a message that waits for any gap never comes.</summary>
+    [Fact]
+    public async Task MessageThatIsPublishedAfterAReplay_WaitsForNoGap()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.old");
+        await fixture.CreateAsync(Durable with { Address = "to", IsPaced = true });
+        await fixture.Inboxes["to"].ReceiveAsync(1);
+
+        await fixture.PublishAsync("s.new");
+
+        Assert.Equal([1UL, 2UL], (await fixture.Inboxes["to"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+    }
+
     [Fact]
     public async Task UpdatedReaderOfAStreamOfInterest_KeepsItsPositionUnderANewLeader()
     {
