@@ -2,6 +2,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records.Retries;
 using Bayou.Replication;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Consumers;
 
@@ -85,6 +86,21 @@ internal sealed partial class ConsumerDelivery
         await Channel.SyncAsync();
         return true;
     });
+
+    /// <summary>The first message whose letter is owed or waited for, and that a stream of interest would not keep under a new filter; 0 for none.</summary>
+    private async Task<ulong> FindLetterAtRiskAsync(SubjectFilter? filter)
+    {
+        if (!HasDeadLetters || Channel.Stream?.Retention != StreamRetention.Interest || !_plan.Failed.GivenUp.Any(IsLeftOut))
+        {
+            return 0;
+        }
+
+        await Task.WhenAny(_letterWork);
+        RequireRunning();
+        return _plan.Failed.GivenUp.FirstOrDefault(IsLeftOut);
+
+        bool IsLeftOut(ulong sequence) => IsBeside(filter, sequence) && !IsBesideFilter(sequence);
+    }
 
     private bool IsWaitedFor(ulong sequence) => _plan.Failed.IsParked(sequence) && !Channel.IsDeleted(sequence);
 

@@ -194,6 +194,13 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         var filter = SubjectFilter.Of(filters);
+        if (await FindLetterAtRiskAsync(filter) is > 0 and var atRisk)
+        {
+            return _plan.Failed.IsParked(atRisk)
+                ? $"a key waits for the dead letter of message {atRisk}, which the new filter leaves out; send it again or drop it first"
+                : $"the dead letter of message {atRisk}, which the new filter leaves out, is not stored yet";
+        }
+
         var owed = FindGivenUpJobsBeside(filter);
         if (owed.Find(sequence => Settings.KeyWaits || _plan.Failed.IsParked(sequence)) is > 0 and var waitedFor)
         {

@@ -97,6 +97,23 @@ public sealed class PolicyLetterTests
     }
 
     [Fact]
+    public async Task FilterInAStreamOfInterest_LeavesAMessageOutOnlyOnceItsLetterIsStored()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.Interest);
+        var consumer = await fixture.CreateAsync(ByPolicy);
+        await TerminateAsync(fixture, consumer, ["s.a"]);
+        Assert.Equal(ConsumerOutcome.Done, await FilterAsync("s.a", "s.b"));
+        Assert.Equal(ConsumerOutcome.Unavailable, await FilterAsync("s.b"));
+
+        var dead = await fixture.CreateDeadAsync();
+        await fixture.UntilAsync(async () => await FilterAsync("s.b") == ConsumerOutcome.Done, stepMilliseconds: 100);
+        Assert.Equal(1UL, await dead.QueryAsync(static machine => machine.LastSequence));
+
+        async Task<ConsumerOutcome> FilterAsync(params string[] filters) =>
+            (await fixture.Consumers.PutAsync(ByPolicy with { Filters = filters, Config = [(byte)filters.Length] }, ConsumerIntent.Update)).Outcome;
+    }
+
+    [Fact]
     public async Task Choice_OutlastsAnUpdateThatKeepsTheStream_AndABackup()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
