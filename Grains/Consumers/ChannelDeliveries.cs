@@ -3,6 +3,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records.Retries;
 using Bayou.Replication;
 using Microsoft.Extensions.Logging;
 
@@ -123,13 +124,33 @@ internal sealed partial class ChannelDeliveries(
 
     private async Task ResumeAsync(ulong number)
     {
+        if (!await TryResumeAsync(number))
+        {
+            _ = ResumeLaterAsync(number);
+        }
+    }
+
+    /// <summary>Retries for as long as this silo leads, since members that only wait for messages would never start the delivery.</summary>
+    private async Task ResumeLaterAsync(ulong number)
+    {
+        do
+        {
+            await Task.Delay(CallTimes.Of(services.Time).JobPause, services.Time);
+        }
+        while (!_isOver && !await TryResumeAsync(number));
+    }
+
+    private async Task<bool> TryResumeAsync(ulong number)
+    {
         try
         {
             (await FindAsync(number))?.Resume();
+            return true;
         }
         catch (Exception exception)
         {
             Fail(exception, new SubscriptionId(channel.Group, number));
+            return false;
         }
     }
 

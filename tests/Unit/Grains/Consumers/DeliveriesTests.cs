@@ -71,6 +71,21 @@ public sealed class DeliveriesTests : IAsyncDisposable
         Assert.Equal((3UL, 2U), (again.Sequence, again.Deliveries));
     }
 
+    [Fact]
+    public async Task SubscriptionThatCannotStartAtFirst_GoesOnWithoutItsClient()
+    {
+        var (channel, _) = await BeginAsync();
+        _inboxes.FailsToStartOnce = true;
+        channel.Replica.Post(new WorkerAction(_ => channel.Replica.HandOver(static _ => { })));
+
+        for (var tries = 0; _inboxes.FailsToStartOnce || _inboxes["subscriber"].MessageCount < 6; tries++)
+        {
+            Assert.True(tries < 2000);
+            _time.Advance(TimeSpan.FromMilliseconds(10));
+            await Task.Delay(5, Cancellation);
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         _deliveries.Dispose();

@@ -19,12 +19,18 @@ internal sealed class Inboxes : IDeliveryPort
     /// <summary>How often a consumer began to push, or a request came.</summary>
     public int OpenCount { get; private set; }
 
+    /// <summary>Takes the place of all inboxes of consumers; null for none.</summary>
+    public IReceiverWriter? Writer { get; set; }
+
+    /// <summary>Whether the next start of a subscription fails, as when its store is out of reach.</summary>
+    public bool FailsToStartOnce { get; set; }
+
     public Inbox this[string subject] => _inboxes.GetOrAdd(subject, static _ => new());
 
     public IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox)
     {
         OpenCount++;
-        return this[inbox];
+        return Writer ?? this[inbox];
     }
 
     public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries) => GivenUp.Enqueue((sequence, deliveries));
@@ -33,7 +39,11 @@ internal sealed class Inboxes : IDeliveryPort
 
     public void ExpectAcks(ChannelName channel, AckInbox inbox)
     {
-        // Tests bring them to the delivery.
+        if (FailsToStartOnce)
+        {
+            FailsToStartOnce = false;
+            throw new IOException("Out of reach.");
+        }
     }
 
     public void ForgetAcks(ChannelName channel, AckInbox inbox)
