@@ -71,6 +71,11 @@ public interface IReceiverWriter
     /// </summary>
     void Beat(ulong number, ulong sequence) => Tell(ReceiverNotice.Heartbeat);
 
+    /// <summary>Follows a heartbeat while messages are pending, for a client that acknowledges only when it is asked.</summary>
+    void AskForAcks()
+    {
+    }
+
     /// <summary>Sends a status notice, together with the messages written before it.</summary>
     void Tell(ReceiverNotice notice, long pendingMessages = 0, long pendingBytes = 0);
 

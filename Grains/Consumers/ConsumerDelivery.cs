@@ -621,7 +621,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             SweepIfDue(now);
         }
 
-        _receivers.Attend(now, _plan.Deliveries, _plan.LastSent);
+        _receivers.Attend(now, _plan);
         NotePause(now);
         NoteUse(now);
         if (_group.PinEndsAt(Settings) <= now)

@@ -124,7 +124,7 @@ internal sealed class ConsumerReceivers(
     /// <summary>
     /// Ends expired requests, checks that inboxes have subscribers, and sends idle receivers a heartbeat with the consumer's delivery count and sequence.
     /// </summary>
-    public void Attend(long now, ulong number, ulong sequence)
+    public void Attend(long now, ConsumerPlan plan)
     {
         while (_due.TryTake(now, out var receiver))
         {
@@ -151,8 +151,12 @@ internal sealed class ConsumerReceivers(
 
             if (HeartbeatAt(receiver) <= now)
             {
-                receiver.Beat(number, sequence, now);
+                receiver.Beat(plan.Deliveries, plan.LastSent, now);
                 _touched.Add(receiver);
+                if (plan.PendingCount > 0)
+                {
+                    receiver.Writer.AskForAcks();
+                }
             }
 
             Schedule(receiver);

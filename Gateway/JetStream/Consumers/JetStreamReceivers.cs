@@ -284,6 +284,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 : status[..ConsumerStatus.WriteIdleHeartbeat(status, number, sequence)]);
         }
 
+        public void AskForAcks() => _unaskedCount = Math.Max(_unaskedCount, 1);
+
         public void Tell(ReceiverNotice notice, long pendingMessages = 0, long pendingBytes = 0)
         {
             Span<byte> status = stackalloc byte[ConsumerStatus.MaxBytes];

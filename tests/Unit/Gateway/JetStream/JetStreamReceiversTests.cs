@@ -9,6 +9,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Unit.Gateway.Peers.Routes;
 using Bayou.Unit.Gateway.Routing;
+using Bayou.Unit.Grains.Consumers;
 using Bayou.Unit.Records;
 using Xunit;
 
@@ -85,9 +86,37 @@ public sealed class JetStreamReceiversTests
         await flushing;
     }
 
-    private IReceiverWriter Open(string address, string deliverGroup = "", bool hasFlowControl = false)
+    [Fact]
+    public async Task ClientWhoseAnswersLeaveMessagesPending_IsAskedAgain()
     {
-        var config = new ConsumerConfig { DeliverSubject = address, DeliverGroup = deliverGroup };
+        using var elsewhere = new FakeRoute(_router).As("N1");
+        elsewhere.Want("to.d");
+        await using var fixture = await ConsumerFixture.StartAsync();
+        fixture.Inboxes.Writer = Open("to.d", hasFlowControl: true, acks: AckPolicy.FlowControl);
+        await fixture.PublishAsync("s.1");
+        var consumer = await fixture.CreateAsync(
+            new() { Name = "d", Stream = "S", Protocol = 1, Address = "to.d", AckWait = TimeSpan.FromDays(1), Heartbeat = TimeSpan.FromSeconds(1) });
+
+        var questions = new HashSet<string>();
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeliveryCount > 0 && Answer() >= 4, stepMilliseconds: 100);
+
+        int Answer()
+        {
+            var words = elsewhere.TakeLines().SelectMany(static line => line.Split(' '));
+            foreach (var question in words.Where(static word => word.StartsWith("$JS.FC.", StringComparison.Ordinal)))
+            {
+                var answer = new PublishedMessage { Publisher = elsewhere.Route, Subject = Encoding.ASCII.GetBytes(question), TotalSizeDigits = "0"u8 };
+                elsewhere.Route.Dispatcher.Dispatch(answer, new PeerSource(elsewhere.Route, []));
+                questions.Add(question);
+            }
+
+            return questions.Count;
+        }
+    }
+
+    private IReceiverWriter Open(string address, string deliverGroup = "", bool hasFlowControl = false, AckPolicy acks = AckPolicy.None)
+    {
+        var config = new ConsumerConfig { DeliverSubject = address, DeliverGroup = deliverGroup, AckPolicy = acks };
         var consumer = new ConsumerSettings
         {
             Name = "d", Stream = "S", Protocol = SettingsCodec.Protocol, Address = address, HasFlowControl = hasFlowControl,
