@@ -14,8 +14,8 @@ internal sealed record PullRequest
     /// <summary>Messages wanted; at least one.</summary>
     public long Batch { get; init => field = Math.Max(value, 1); } = 1;
 
-    /// <summary>How long the request may wait; zero for as long as its reply inbox has a subscriber.</summary>
-    public TimeSpan Expires { get; init; }
+    /// <summary>How long the request may wait; zero for as long as its reply inbox has a subscriber. A negative time is over at once.</summary>
+    public TimeSpan Expires { get; init => field = value < TimeSpan.Zero ? TimeSpan.FromTicks(1) : value; }
 
     /// <summary>Most bytes to deliver; zero for no limit.</summary>
     public long MaxBytes { get; init; }

@@ -84,6 +84,13 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public void PullRequest_WhoseTimeIsOver_ExpiresAtOnce()
+    {
+        Assert.Null(PullRequest.Read("""{"expires":-100000}"""u8, new(), out var request));
+        Assert.Equal(1, request.ToOrder("inbox").Expires.Ticks);
+    }
+
+    [Fact]
     public void PullRequest_SaysHowLongItWaits()
     {
         var body = """{"batch":2,"expires":30000000000,"max_bytes":4294967545,"no_wait":true,"idle_heartbeat":15000000000}"""u8;
