@@ -145,6 +145,42 @@ public sealed class LongDenialTests(LongDenialTests.Server server) : IClassFixtu
         await VisitAsync("all", kept);
     }
 
+    /// <summary>The many filters make the SUBSCRIBE long. While the QoS is raised, a message may come with each of the two.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task No_message_is_lost_during_a_subscribe_that_overlaps_a_hidden_filter_or_raises_the_qos(bool raisesQos)
+    {
+        await SubscribeAsync(raisesQos ? ["deep/c/d"] : ["deep/c/d", "+"]);
+        using var device = await ConnectAsync(server.Port, As("deep_x"));
+        await device.SubscribeAsync($"{_hello.Id}/{(raisesQos ? "x" : "deep/c/e")}");
+        var filters = Enumerable.Range(0, 4000).Select(static number => $"deep/f/{number}").Prepend("x");
+        var (posts, taken) = (await PublishAsync(1, "x"), new List<string>());
+        await device.SendAsync(Packet(0x82, [.. Two(1), 0, .. filters.SelectMany(filter => Text($"{_hello.Id}/{filter}").Append((byte)1))]));
+        var subscribing = TakeUntilSubAckAsync();
+        while (!subscribing.IsCompleted && posts.Count < MaxWaiting / 10)
+        {
+            posts.AddRange(await PublishAsync(1, "x"));
+        }
+
+        await subscribing;
+        posts.AddRange(await PublishAsync(1, "x"));
+        while (!taken.Contains(posts[^1]))
+        {
+            taken.Add(await device.TakeAsync());
+        }
+
+        await device.DisconnectAsync();
+        taken.AddRange(await FetchAsync("all"));
+        Assert.Equal(posts.Order(StringComparer.Ordinal), (raisesQos ? taken.Distinct(StringComparer.Ordinal) : taken).Order(StringComparer.Ordinal));
+
+        async Task TakeUntilSubAckAsync()
+        {
+            while (await device.ReadAsync() is (not 0x90 and var first, var body))
+            {
+                taken.Add(device.Decode(first, body).Payload);
+            }
+        }
+    }
+
     private static List<string> Of(List<string> posts, params string[] topics) => posts.FindAll(post => topics.Contains(post.Split(' ')[0]));
 
     private Hello As(string user) => _hello with { Login = user == "all" ? null : (user, "p") };

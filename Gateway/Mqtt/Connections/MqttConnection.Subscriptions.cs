@@ -173,6 +173,12 @@ internal sealed partial class MqttConnection
         List<SessionSubscription> wantRetained = [];
         HashSet<string> added = new(StringComparer.Ordinal);
         session.Pause();
+        if (readsLog && (session.HasHidden || packet.Filters.Exists(one => one.Qos > 0 && _subscriptions.Find(one.Filter) is { Record.ReadsLog: false })))
+        {
+            // The messages of this moment are owed to a hidden subscription, or to one of QoS 0 that is replaced. Both leave them to the new one.
+            end = Math.Max(end, session.HoldPosition());
+        }
+
         var results = packet.Filters.ConvertAll(requested =>
         {
             var former = _subscriptions.Find(requested.Filter);

@@ -11,6 +11,8 @@ internal sealed partial class Session
     /// <summary>The sequence up to which the sweeper has cut.</summary>
     private ulong _hiddenDroppedUpTo;
 
+    public bool HasHidden => _index.HiddenCount > 0;
+
     /// <summary>The hidden subscriptions whose messages wait in the log for this session.</summary>
     private IEnumerable<SessionSubscription> HiddenReaders =>
         _index.HiddenCount == 0 ? [] : Subscriptions.Where(static one => one is { IsHidden: true, Record.ReadsLog: true, Filter.Group: null });

@@ -95,6 +95,17 @@ internal sealed partial class Session : ILogReader
         }
     }
 
+    /// <summary>During a pause: keeps the position from following the log, and returns it. Subscriptions that begin now miss no later message.</summary>
+    public ulong HoldPosition()
+    {
+        lock (_gate)
+        {
+            Advance();
+            _isBehind = true;
+            return _read;
+        }
+    }
+
     /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
     /// <param name="subscriptions">The subscriptions.</param>
     /// <param name="until">The end of the retained messages once these had begun. They get later ones as new messages.</param>
