@@ -271,11 +271,50 @@ public sealed class DenialTests(SharedServer server)
         Assert.Equal("will/allowed", (await after.ReceiveAsync()).Topic);
     }
 
-    private static async Task ReloadAsync(MqttServer own, string former, string denied)
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_lowered_limit_on_subscriptions_keeps_the_level_above_a_filter()
+    {
+        await using var own = new MqttServer { More = "max_subscriptions: 3" };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync("valve/#", 1);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("valve", "above");
+        await publisher.PublishAsync("valve/state", "below");
+        await EditAsync(own, "max_subscriptions: 3", "max_subscriptions: 1");
+        using var second = await ConnectAsync(own.Port, hello);
+        Assert.Equal("above", await second.TakeAsync());
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_hidden_subscription_that_is_made_again_keeps_its_messages()
+    {
+        await using var own = new MqttServer { More = "max_subscriptions: 2" };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync([("valve", 1), ("pump", 1)]);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("pump", "waiting");
+        await EditAsync(own, "max_subscriptions: 2", "max_subscriptions: 1");
+        using var second = await ConnectAsync(own.Port, hello);
+        await second.UnsubscribeAsync("valve");
+        await second.SendAsync(Packet(0x82, [.. Two(1), 0, .. Text("pump"), 1]));
+        await second.ReadAsync();
+
+        using var third = await ConnectAsync(own.Port, hello);
+        await publisher.PublishAsync("pump", "new");
+        Assert.Equal("waiting", await third.TakeAsync());
+    }
+
+    private static Task ReloadAsync(MqttServer own, string former, string denied) => EditAsync(own, $"\"{former}\"", $"\"{denied}\"");
+
+    private static async Task EditAsync(MqttServer own, string former, string next)
     {
         var process = await own.GetAsync();
         var text = await File.ReadAllTextAsync(process.Launch.Flags[1]);
-        await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace($"\"{former}\"", $"\"{denied}\"", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(process.Launch.Flags[1], text.Replace(former, next, StringComparison.Ordinal));
         var reloaded = process.WaitForNewLogAsync("Reloaded server configuration");
         process.Reload();
         await reloaded;

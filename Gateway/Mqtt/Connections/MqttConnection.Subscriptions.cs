@@ -226,6 +226,13 @@ internal sealed partial class MqttConnection
                 return refusal;
             }
 
+            // Only a new connection reads the log again. A shared subscription that was full has kept nothing for this session.
+            if (session.IsPersistent
+                && former is { IsHidden: true, Record.ReadsLog: true } and ({ Filter.Group: null } or { Refusal: ReasonCode.NotAuthorized }))
+            {
+                throw new MqttException(ReasonCode.AdministrativeAction, "a refused subscription is allowed again, and the next connection gets its messages");
+            }
+
             _subscriptions.Set(subscription!);
             if (session.Records(record) && (former is null || !session.Records(former.Record)))
             {
@@ -385,7 +392,8 @@ internal sealed partial class MqttConnection
         }
 
         record = granted.Count > 1 && record is { ReadsLog: true, HasHadParent: false } ? _session!.GainParent(record) : record;
-        subscription = new SessionSubscription(record, isParentDenied ? filter : filter with { Patterns = [.. granted] }) { IsParentDenied = isParentDenied };
+        var claimed = isParentDenied || record.HasHadParent ? filter : filter with { Patterns = [.. granted] };
+        subscription = new SessionSubscription(record, claimed) { IsParentDenied = isParentDenied };
         return ReasonCode.Success;
     }
 
