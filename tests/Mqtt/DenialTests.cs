@@ -308,6 +308,33 @@ public sealed class DenialTests(SharedServer server)
         Assert.Equal("waiting", await third.TakeAsync());
     }
 
+    /// <summary>The other member's window is full, so the restricted one is dealt the message and refuses it.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_member_with_a_clean_session_gets_what_it_has_refused_when_its_right_returns()
+    {
+        await using var own = new MqttServer
+        {
+            More = """no_auth_user: all, authorization { users: [ { user: all }, { user: u, password: p, permissions { subscribe { deny: "a" } } } ] }""",
+        };
+        using var busy = await ConnectAsync(await own.GetPortAsync(), new Hello(5) { Properties = [0x21, .. Two(1)] });
+        await busy.SubscribeAsync("$share/g/+", 1);
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("b", "open");
+        await busy.ReceiveAsync();
+        using var restricted = await ConnectAsync(own.Port, new Hello { Login = ("u", "p") });
+        await restricted.SubscribeAsync("$share/g/+", 1);
+        await publisher.PublishAsync("a", "refused");
+        foreach (var payload in (string[])["first", "second"])
+        {
+            await publisher.PublishAsync("b", payload);
+            Assert.Equal(payload, await restricted.TakeAsync());
+        }
+
+        await ReloadAsync(own, "a", "c");
+        await publisher.PublishAsync("b", "new");
+        Assert.Equal("refused", await restricted.TakeAsync());
+    }
+
     private static Task ReloadAsync(MqttServer own, string former, string denied) => EditAsync(own, $"\"{former}\"", $"\"{denied}\"");
 
     private static async Task EditAsync(MqttServer own, string former, string next)

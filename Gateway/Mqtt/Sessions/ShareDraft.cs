@@ -117,10 +117,12 @@ internal sealed partial class ShareDraft
         if (_members.Find(id) is { Server: not null } former)
         {
             var hasRoom = rights.Barred.Sum(static pattern => pattern.Length + 3) <= MaxPatternBytes / _members.Count;
+            var hasGainedRight = former.Barred?.Except(rights.Barred, StringComparer.Ordinal).Any() == true;
             var member = former with
             {
                 Denied = rights.Denied,
                 Barred = rights.Barred.Length > 0 && hasRoom ? rights.Barred : null,
+                Refused = hasGainedRight ? [] : former.Refused,
                 Waits = waits || rights.IsNew,
                 Sending = sending.Count == 0 ? [] : Array.FindAll(former.Taken, sending.Contains),
             };
