@@ -456,7 +456,11 @@ public sealed class OwnStreamTests(SharedServer server)
         await using var nats = await server.ConnectNatsAsync("broken:b@");
         var sessions = await FindAsync(nats, "$MQTT_sessions");
         await sessions.UpdateAsync(sessions.Info.Config with { Subjects = ["session.*"] });
-        string[] records = ["a dead letter", "null", """{"client_id":"a","subscriptions":[null]}"""];
+        string[] records =
+        [
+            "a dead letter", "null", """{"client_id":"a","subscriptions":[null]}""", """{"client_id":"a","served":[null]}""",
+            """{"client_id":"a","share":{"members":[null]}}""", """{"client_id":"a","share":{"moves":[{}]}}""",
+        ];
         foreach (var record in records)
         {
             (await nats.CreateJetStreamContext().PublishAsync(SessionSubjectOf(record), record)).EnsureSuccess();

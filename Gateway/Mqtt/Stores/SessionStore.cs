@@ -142,6 +142,21 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return true;
     }
 
+    /// <summary>The deserializer lets null through wherever it stands.</summary>
+    private static bool IsWhole(SessionRecord record) =>
+        record is { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
+        && Array.TrueForAll(record.Subscriptions, static one => one?.Filter is not null)
+        && Array.TrueForAll(record.Passes ?? [], IsWhole)
+        && Array.TrueForAll(record.Served ?? [], static one => one is { Subscription.Filter: not null } && IsWhole(one.Pass))
+        && Array.TrueForAll(record.Share?.Members ?? [], static one => one?.Session is not null && HasNoNull(one.Barred ?? []))
+        && Array.TrueForAll(
+            record.Share?.Moves ?? [], static one => one is { Sequences: not null, Inbox: { Session: not null, Subscription.Filter: not null } });
+
+    private static bool IsWhole(PassRecord? pass) =>
+        pass is { Denied: not null, Hidden: not null } && HasNoNull(pass.Denied) && HasNoNull(pass.Levels) && HasNoNull(pass.Allowed);
+
+    private static bool HasNoNull(string[] patterns) => Array.TrueForAll(patterns, static pattern => pattern is not null);
+
     private static byte[] HeadersOf(ulong version, bool grows, string more) => Encoding.ASCII.GetBytes(string.Create(
         CultureInfo.InvariantCulture,
         $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\n{more}{(grows ? ServerStreams.MqttGrowthLine : "")}\r\n"));
@@ -190,9 +205,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
             reason = exception.Message;
         }
 
-        if (record is not { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
-            || Array.Exists(record.Subscriptions, static one => one?.Filter is null)
-            || Array.Exists(record.Passes ?? [], static one => one is not { Denied: not null, Hidden: not null }))
+        if (record is null || !IsWhole(record))
         {
             LogUnreadable(logger, message.Sequence, stream.Settings.Name, reason);
             record = new SessionRecord { ClientId = "" };
