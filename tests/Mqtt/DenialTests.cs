@@ -288,6 +288,15 @@ public sealed class DenialTests(SharedServer server)
     }
 
     [Fact, Trait("Stage", "extended")]
+    public async Task A_new_filter_without_room_for_the_level_above_it_is_refused_whole()
+    {
+        await using var own = new MqttServer { More = "max_subscriptions: 1" };
+        using var device = await ConnectAsync(await own.GetPortAsync(), Hello.Lasting(5));
+        Assert.Equal(0x97, await device.SubscribeAsync("valve/#", 1));
+        Assert.Equal(1, await device.SubscribeAsync("pump", 1));
+    }
+
+    [Fact, Trait("Stage", "extended")]
     public async Task A_hidden_subscription_that_is_made_again_keeps_its_messages()
     {
         await using var own = new MqttServer { More = "max_subscriptions: 2" };

@@ -221,7 +221,7 @@ internal sealed partial class MqttConnection
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session's subscriptions would take more than three quarters of max_payload");
             }
 
-            if (Listen(record, out var subscription) is not ReasonCode.Success and var refusal)
+            if (Listen(record, out var subscription, isNew: former is null) is not ReasonCode.Success and var refusal)
             {
                 return refusal;
             }
@@ -339,7 +339,7 @@ internal sealed partial class MqttConnection
     }
 
     /// <summary>Begins the core subscriptions of a filter, or gives those that it has new options.</summary>
-    private ReasonCode Listen(SubscriptionRecord record, out SessionSubscription? subscription)
+    private ReasonCode Listen(SubscriptionRecord record, out SessionSubscription? subscription, bool isNew = false)
     {
         subscription = null;
         if (TopicFilter.Parse(record.Filter) is not { } filter || Encoding.UTF8.GetByteCount(filter.Patterns[0] + filter.Group) > _maxSubjectBytes)
@@ -374,8 +374,14 @@ internal sealed partial class MqttConnection
                     Connection.Subscriptions.TryAdd(core);
                     granted.Add(pattern);
                 }
-                else if (granted.Count == 0)
+                else if (granted.Count == 0 || (isNew && error == ProtocolError.MaxSubscriptionsExceeded))
                 {
+                    // A filter with "#" takes two subjects, and would silently lack the level above it.
+                    if (granted is [var first] && Connection.Subscriptions.Find(SidOf(first, record.Filter)) is { } begun)
+                    {
+                        Connection.End(begun);
+                    }
+
                     return error switch
                     {
                         ProtocolError.SubscriptionViolation => Refuse(record, ReasonCode.NotAuthorized, "the user lacks the permission"),
