@@ -36,7 +36,7 @@ internal sealed partial class Session
         {
             Advance();
             _index.Change(changes);
-            (_readsLog, _changeCount) = (table.ReadsLog, _changeCount + 1);
+            (_readsLog, _changeCount, _isPositionHeld) = (table.ReadsLog, _changeCount + 1, false);
             foreach (var (subscription, isAdded) in changes)
             {
                 var (filter, isRecorded) = (subscription.Record.Filter, Records(subscription.Record));

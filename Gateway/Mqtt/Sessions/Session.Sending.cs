@@ -51,6 +51,9 @@ internal sealed partial class Session : ILogReader
     /// <summary>Whether new messages from the log are ignored, because older ones have to be read first.</summary>
     private bool _isBehind = true;
 
+    /// <summary>Set from <see cref="HoldPosition"/> until the new subscriptions are taken.</summary>
+    private bool _isPositionHeld;
+
     /// <summary>The last offer that was turned down.</summary>
     private ulong _missed;
 
@@ -101,7 +104,7 @@ internal sealed partial class Session : ILogReader
         lock (_gate)
         {
             Advance();
-            _isBehind = true;
+            _isBehind = _isPositionHeld = true;
             return _read;
         }
     }
@@ -572,7 +575,7 @@ internal sealed partial class Session : ILogReader
             : new ScanPage([], 0);
         lock (_gate)
         {
-            if (changeCount != _changeCount || _isEnded)
+            if (changeCount != _changeCount || _isPositionHeld || _isEnded)
             {
                 return true;
             }
