@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Bayou.Silo;
 
 /// <summary>
@@ -14,20 +12,9 @@ namespace Bayou.Silo;
 /// </remarks>
 internal static class SocketThreads
 {
-    /// <summary>Call before the first socket is created. Values that the environment has already are kept.</summary>
-    public static void Prepare()
-    {
-        // The runtime would start such a thread for each core. One core is left for the journal and the pool, which finish the requests.
-        if (Default("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", 1) == "1")
-        {
-            Default("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", Math.Max(1, Environment.ProcessorCount - 1));
-        }
-    }
+    private const string Setting = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
-    private static string Default(string setting, int value)
-    {
-        var text = Environment.GetEnvironmentVariable(setting) ?? value.ToString(CultureInfo.InvariantCulture);
-        Environment.SetEnvironmentVariable(setting, text);
-        return text;
-    }
+    /// <summary>Call before the first socket is created. A value that the environment has already is kept.</summary>
+    public static void Prepare() =>
+        Environment.SetEnvironmentVariable(Setting, Environment.GetEnvironmentVariable(Setting) ?? "1");
 }
