@@ -86,8 +86,8 @@ public sealed class ProcessStageTests
     });
 
     [Theory]
-    [InlineData("trap : HUP; trap 'exit 3' TERM", true)]
-    [InlineData("trap : HUP; trap 'exit 0' TERM", false)]
+    [InlineData("trap : HUP USR2; trap 'exit 3' TERM", true)]
+    [InlineData("trap : HUP USR2; trap 'exit 0' TERM", false)]
     [InlineData("trap 'exit 143' TERM", false)] // The runtime, before the server has its handlers.
     public Task Exit_code_of_a_stop_counts_once_the_server_has_its_handlers(string handlers, bool isReported) => RunAsync(async stage =>
     {
