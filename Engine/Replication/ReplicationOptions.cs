@@ -30,7 +30,7 @@ public sealed record ReplicationOptions
     /// <summary>A silo that the leader of the metadata has not heard for so long loses its grains. Default 7 s.</summary>
     public TimeSpan GiveUpAfter { get; init; } = TimeSpan.FromSeconds(7);
 
-    /// <summary>Ticks without work after which a group goes to sleep. Default 50.</summary>
+    /// <summary>Time without work after which a group goes to sleep, in periods of <see cref="Tick"/>. Default 50.</summary>
     public int HibernateTicks { get; init; } = 50;
 
     /// <summary>How long a proposal waits for a leader before its proposer is told that there is none. Default 2 s.</summary>

@@ -29,20 +29,8 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         var suspects = services.Liveness.Suspect(now);
         foreach (var worker in workers)
         {
-            worker.Post(new WorkerAction(onWorker =>
-            {
-                foreach (var silo in suspects)
-                {
-                    onWorker.OnSiloLost(silo);
-                }
-
-                // With thousands of groups awake a tick can outlast its period. Ticks that came meanwhile would pile up, and leave no time for other work.
-                if (tick > _handled[onWorker.Number])
-                {
-                    onWorker.Tick(now, services.Options.WakesPerTick);
-                    Volatile.Write(ref _handled[onWorker.Number], Volatile.Read(ref _ticks));
-                }
-            }));
+            // A tick visits every group that is awake, which can take too long for the thread of a socket.
+            worker.Post(new WorkerAction(onWorker => TickWorker(onWorker, tick, now, suspects), mayBlock: true));
         }
 
         foreach (var silo in suspects)
@@ -96,6 +84,21 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
     }
 
     private long WallClock => UnixTime.ToNanoseconds(services.Time.GetUtcNow());
+
+    private void TickWorker(ReplicaWorker worker, long tick, long now, IReadOnlyList<SiloNumber> suspects)
+    {
+        foreach (var silo in suspects)
+        {
+            worker.OnSiloLost(silo);
+        }
+
+        // With thousands of groups awake a tick can outlast its period. Ticks that came meanwhile would pile up, and leave no time for other work.
+        if (tick > _handled[worker.Number])
+        {
+            worker.Tick(now, services.Options.WakesPerTick);
+            Volatile.Write(ref _handled[worker.Number], Volatile.Read(ref _ticks));
+        }
+    }
 
     /// <summary>A late tick means that this process was starved of processor time, or was paused.</summary>
     private void NoticeLateness(long now)

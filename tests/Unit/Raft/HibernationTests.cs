@@ -1,6 +1,7 @@
 using Bayou.Raft;
 using Bayou.Raft.Membership;
 using Bayou.Raft.Replication;
+using Bayou.Replication;
 using Xunit;
 
 namespace Bayou.Unit.Raft;
@@ -16,6 +17,16 @@ public sealed class HibernationTests
         cluster.Sleep(1);
         Assert.All(cluster.All, r => Assert.True(r.IsAsleep));
         Assert.Equal([(MessageKind.Quiesce, 2ul), (MessageKind.Quiesce, 3ul)], cluster.Delivered.Select(m => (m.Kind, m.To)));
+    }
+
+    [Fact]
+    public void Leader_IsIdleByTheClock_HoweverFewTicksCome()
+    {
+        const long Second = TimeSpan.TicksPerSecond;
+        var (leader, clock) = (NewCluster().All.First().Node, new IdleClock(TimeSpan.FromSeconds(5), wokenAt: 0));
+        Assert.False(clock.Tick(leader, isBusy: true, 10 * Second));
+        Assert.False(clock.Tick(leader, isBusy: false, 14 * Second));
+        Assert.True(clock.Tick(leader, isBusy: false, 15 * Second));
     }
 
     [Fact]

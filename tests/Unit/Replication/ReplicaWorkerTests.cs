@@ -1,5 +1,6 @@
 using Bayou.Links;
 using Bayou.Replication;
+using Bayou.Replication.Balance;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
 using Bayou.Storage;
@@ -71,6 +72,17 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler, IPeerNetwork
 
         ((IThreadPoolWorkItem)_worker).Execute();
         Assert.Equal([1, 2, 3], order);
+    }
+
+    [Fact]
+    public async Task Visitor_LeavesATickThatComesMeanwhile()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var services = fixture.Host.Services;
+        var monitor = new SiloMonitor(services, [_worker], new LeaderBalancer(services, [_worker], static _ => { }), static _ => { });
+        _worker.Enqueue(new WorkerAction(_ => monitor.Tick()));
+        _worker.Run();
+        Assert.Equal(1, _scheduledCount);
     }
 
     [Fact]
