@@ -231,6 +231,11 @@ public sealed partial class TableVerb
 
         if (parse.GetValue(_archive) is { } archive)
         {
+            if (new FileInfo(programs.Bayou) is { Exists: true, LinkTarget: null } file)
+            {
+                board.AddFigure("the program, MB", file.Length / 1e6, peer: null, AtMost(251));
+            }
+
             board.AddFigure("the program, packed, MB", archive.Length / 1e6, peer: null, AtMost(99));
         }
         else
