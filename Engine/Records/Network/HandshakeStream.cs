@@ -33,7 +33,9 @@ public sealed class HandshakeStream : Stream
     public static SslStream Secure(Stream plain)
     {
         var below = new HandshakeStream(plain);
+#pragma warning disable RS0030 // The one place that may make one.
         return below._opening = new SslStream(below, leaveInnerStreamOpen: false);
+#pragma warning restore RS0030
     }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
