@@ -7,10 +7,12 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.TestKit;
 using Bayou.Unit.Gateway.Peers.Routes;
 using Bayou.Unit.Gateway.Routing;
 using Bayou.Unit.Grains.Consumers;
 using Bayou.Unit.Records;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;
@@ -19,6 +21,7 @@ namespace Bayou.Unit.Gateway.JetStream;
 public sealed class JetStreamReceiversTests
 {
     private readonly SubjectRouter _router = new();
+    private readonly FakeTimeProvider _time = new();
 
     [Theory]
     [InlineData("to.d", "to.d", true)]
@@ -74,6 +77,7 @@ public sealed class JetStreamReceiversTests
         Assert.True(TryWrite(writer, new string('x', 3 << 20)));
         var flushing = writer.FlushAsync().AsTask();
         var question = elsewhere.TakeLines().Single(static line => line.Contains("$JS.FC.", StringComparison.Ordinal)).Split(' ')[3];
+        _time.Advance(TimeSpan.FromHours(1));
         Assert.False(flushing.IsCompleted);
         writer.Beat(number: 1, sequence: 2);
         Assert.True(writer.FlushAsync().AsTask().IsCompletedSuccessfully);
@@ -84,6 +88,36 @@ public sealed class JetStreamReceiversTests
         var answer = new PublishedMessage { Publisher = elsewhere.Route, Subject = Encoding.ASCII.GetBytes(question), TotalSizeDigits = "0"u8 };
         elsewhere.Route.Dispatcher.Dispatch(answer, new PeerSource(elsewhere.Route, []));
         await flushing;
+    }
+
+    /// <summary>Earlier versions took flow control without heartbeats, where nothing repeats a request that is lost.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(0)]
+    public async Task UnansweredFlowControl_EndsWithItsConsumer_OrByTimeIfThereAreNoHeartbeats(int heartbeat)
+    {
+        using var elsewhere = new FakeRoute(_router, maxPendingBytes: 64 << 20).As("N1");
+        elsewhere.Want("to.d");
+        var writer = Open("to.d", hasFlowControl: true, heartbeat: heartbeat);
+        Assert.True(TryWrite(writer, new string('x', 3 << 20)));
+        var flushing = writer.FlushAsync().AsTask();
+        var question = elsewhere.TakeLines().Single(static line => line.Contains("$JS.FC.", StringComparison.Ordinal)).Split(' ')[3];
+        Assert.True(new InternalPublishers(_router).Reaches(question));
+        if (heartbeat > 0)
+        {
+            await using var fixture = await ConsumerFixture.StartAsync();
+            fixture.Inboxes.Writer = writer;
+            var consumer = await fixture.CreateAsync(new() { Name = "d", Stream = "S", Protocol = 1, Address = "to.d" });
+            await fixture.Consumers.DeleteAsync("d");
+            await consumer.IsAbandonedAsync();
+        }
+        else
+        {
+            _time.Advance(TimeSpan.FromHours(1));
+        }
+
+        await flushing.WaitAsync(Timeouts.Long, ConsumerFixture.Cancellation);
+        Assert.False(new InternalPublishers(_router).Reaches(question));
     }
 
     [Fact]
@@ -114,15 +148,15 @@ public sealed class JetStreamReceiversTests
         }
     }
 
-    private IReceiverWriter Open(string address, string deliverGroup = "", bool hasFlowControl = false, AckPolicy acks = AckPolicy.None)
+    private IReceiverWriter Open(string address, string deliverGroup = "", bool hasFlowControl = false, AckPolicy acks = AckPolicy.None, int heartbeat = 1)
     {
         var config = new ConsumerConfig { DeliverSubject = address, DeliverGroup = deliverGroup, AckPolicy = acks };
         var consumer = new ConsumerSettings
         {
             Name = "d", Stream = "S", Protocol = SettingsCodec.Protocol, Address = address, HasFlowControl = hasFlowControl,
-            Config = ApiJson.Write(config),
+            Config = ApiJson.Write(config), Heartbeat = TimeSpan.FromSeconds(heartbeat),
         };
-        return new JetStreamReceivers(_router, new StoredMessages(RecordEncryption.None), domain: null, TimeProvider.System)
+        return new JetStreamReceivers(_router, new StoredMessages(RecordEncryption.None), domain: null, _time)
             .Open(new ChannelName("*S"), consumer, address.Length > 0 ? address : "_INBOX.x.1");
     }
 

@@ -62,6 +62,7 @@ public sealed class PassedPullsTests
     [InlineData("unheard", 0)]
     public async Task PullThatHasEnded_IsForgotten_AndOneThatWaitsIsNot(string inbox, int seconds)
     {
+        _router.Subscribe(">"u8, new Client());
         await PullAsync(inbox, seconds);
         await PullAsync("inbox.waits");
         await UntilAsync(() => _pulls.Count == (1, 1));

@@ -33,6 +33,20 @@ public sealed class ChannelLetterTests
         Assert.Equal(2UL, await dead.QueryAsync(static machine => machine.LastSequence));
     }
 
+    [Fact]
+    public async Task LettersThatNeverFit_HoldUpNoOthers()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(streaming: Options);
+        await fixture.CreateDeadAsync(static dead => dead with { MaxBytes = 10_000 });
+        await PublishJobsAsync(fixture, port: fixture, count: 1);
+        await PublishJobsAsync(fixture, port: fixture, count: 2, bytes: 70_000);
+        var letters = await PublishJobsAsync(fixture, port: fixture, count: 1);
+        Assert.Empty(await letters.EndAsync(GivenUp(2, 3, 4)));
+        Assert.Empty(await letters.EndAsync(GivenUp(2, 3, 4)));
+        Assert.Equal([4UL], await letters.EndAsync(GivenUp(2, 3, 4)));
+        Assert.Equal([1UL], await letters.EndAsync(GivenUp(1, 2, 3)));
+    }
+
     /// <summary>A restore into a new store numbers the groups again, while the channel for letters remembers the ids from before.</summary>
     [Fact]
     public async Task LettersOfTwoChannelsWithTheSameNumbers_AreNoDuplicates()
@@ -54,13 +68,13 @@ public sealed class ChannelLetterTests
     private static FailedDeliveries GivenUp(params ulong[] sequences) =>
         FailedDeliveries.Of(Policy, sequences.ToDictionary(static sequence => sequence, static _ => 1U));
 
-    private static async Task<DeadLetters> PublishJobsAsync(ConsumerFixture fixture, IPublishPort port, int count)
+    private static async Task<DeadLetters> PublishJobsAsync(ConsumerFixture fixture, IPublishPort port, int count, int bytes = 3)
     {
         var jobs = (await fixture.Host.OpenChannelAsync(new ChannelName("jobs"), maxChannels: 0)).Channel!;
         for (var i = 0; i < count; i++)
         {
             var batch = new RecordBatchBuilder(RecordEncryption.None);
-            batch.Add(NewRecord.Of(subject: [], replyTo: [], messageId: [], headers: [], "job"u8));
+            batch.Add(NewRecord.Of(subject: [], replyTo: [], messageId: [], headers: [], new byte[bytes]));
             Assert.Null((await jobs.AppendAsync(new BatchBytes(batch.Build(0, 0)))).Error);
         }
 

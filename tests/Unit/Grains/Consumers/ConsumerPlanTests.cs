@@ -175,6 +175,20 @@ public sealed class ConsumerPlanTests
         Assert.True(plan.TryPeekAgain(out _));
     }
 
+    [Theory]
+    [InlineData(0, 0, 30, 30)]
+    [InlineData(0, 3, 30, 3)]
+    [InlineData(2, 0, 2, 2)]
+    public void BackoffOfZero_LeavesTheWorkerAnAckWait(int first, int second, int firstWait, int secondWait)
+    {
+        TimeSpan[] backoff = [TimeSpan.FromSeconds(first), TimeSpan.FromSeconds(second)];
+        var plan = PlanWith(Settings with { AckWait = backoff[0], Backoff = backoff }, sent: 1);
+        Assert.Equal(firstWait * Second, plan.FindAckDeadline(1));
+        plan.Expire(firstWait * Second);
+        plan.Send(1, firstWait * Second);
+        Assert.Equal((firstWait + secondWait) * Second, plan.FindAckDeadline(1));
+    }
+
     [Fact]
     public void AnAckOfAll_HoldsForEarlierMessages()
     {

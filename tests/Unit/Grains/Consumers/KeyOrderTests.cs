@@ -165,6 +165,12 @@ public sealed class KeyOrderTests
     }
 
     [Theory]
+    [InlineData(64)]
+    [InlineData(400_000)]
+    public void Key_IsFoundBehindDeepNesting(int depth) =>
+        Key_IsFound_OrEmpty("json:id", $$"""{"a":{{new string('[', depth)}}{{new string(']', depth)}},"id":42}""", "42");
+
+    [Theory]
     [InlineData("")]
     [InlineData("Subject")]
     [InlineData("subject:1")]

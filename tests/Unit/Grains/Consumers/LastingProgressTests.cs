@@ -135,6 +135,28 @@ public sealed class LastingProgressTests
         Assert.Equal([2U, 1U], (await ReceiveAsync(fixture, 1, 2, 4, 1, 3))[^2..].Select(static arrival => arrival.Deliveries));
     }
 
+    /// <summary>An older server would take held messages for delivered ones, so beside it the consumer goes on at its ack floor.</summary>
+    [Theory]
+    [InlineData(false, new ulong[] { 3 })]
+    [InlineData(true, new ulong[] { 1, 2, 3, 4 })]
+    public async Task RestoredConsumerWhoseOrderWasSwitchedOff_GetsOnlyItsHeldMessages(bool hasOlderServer, ulong[] expected)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        fixture.HasOlderServer = hasOlderServer;
+        await fixture.PublishAsync("s.a", "s.b", "s.a", "s.c");
+        var consumer = await fixture.CreateAsync(Ordered);
+        await ReceiveAsync(fixture, 1, 2, 4);
+        await AckAsync(consumer, 2, 4);
+        fixture.Inboxes["to"].Rest = 0;
+        await fixture.Consumers.PutAsync(Plain, ConsumerIntent.Update);
+        var progress = (await fixture.Consumers.InspectAsync(name: null, withProgress: true)).Single().Progress;
+        await fixture.Consumers.DeleteAsync("c");
+
+        await fixture.CreateAsync(Plain with { Address = "restored", StartProgress = progress });
+        Assert.Equal(expected, (await fixture.Inboxes["restored"].ReceiveAsync(expected.Length)).Select(static arrival => arrival.Sequence));
+        Assert.Equal(hasOlderServer, fixture.Host.Level < FormatLevels.KeysAndLetters);
+    }
+
     [Fact]
     public async Task ProgressOfABackup_NamesOnlyMessagesThatAreThere_AndIsRefusedIfDamaged()
     {

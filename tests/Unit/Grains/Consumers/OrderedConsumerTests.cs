@@ -121,6 +121,28 @@ public sealed class OrderedConsumerTests
     }
 
     [Fact]
+    public async Task MessagesThatANewFilterLeavesOut_StayInAStreamOfInterestUntilTheirLettersAreStored()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.Interest);
+        var dead = await fixture.CreateDeadAsync();
+        var settings = Ordered with { DeadLetters = "DEAD", AckWait = TimeSpan.FromDays(1) };
+        var consumer = await fixture.CreateAsync(settings);
+        var other = await fixture.CreateAsync(Plain with { Name = "other", Address = "other" });
+        await fixture.PublishAsync("s.a", "s.a", "s.b");
+        await Task.WhenAll(ReceiveAsync(fixture, 1, 3), fixture.Inboxes["other"].ReceiveAsync(3));
+        await fixture.Consumers.PutAsync(settings with { Filters = ["s.b"], Config = [1] }, ConsumerIntent.Update);
+        await AckAsync(other, 1, 2, 3);
+        await AckAsync(consumer, 3);
+        await fixture.AssertMessagesAsync(1, 2);
+
+        await TerminateAsync(fixture, consumer, 1);
+        await ReceiveAsync(fixture, 1, 3, 2);
+        await TerminateAsync(fixture, consumer, 2);
+        await fixture.UntilAsync(() => Task.FromResult(dead.LastSequence == 2));
+        await fixture.AssertMessagesAsync();
+    }
+
+    [Fact]
     public async Task WaitingKey_OutlastsALeader_AndGoesOnInOrderWithItsLetter()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);

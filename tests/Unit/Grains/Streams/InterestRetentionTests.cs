@@ -150,6 +150,53 @@ public sealed class InterestRetentionTests : IDisposable
     }
 
     [Theory]
+    [InlineData("subject", "", "ack")]
+    [InlineData("", "DEAD", "ack")]
+    [InlineData("subject", "DEAD", "reset")]
+    [InlineData("subject", "DEAD", "deletion")]
+    [InlineData("", "DEAD", "no letters")]
+    public void AConsumerWithKeysOrLetters_KeepsItsPendingMessagesUnderAnotherFilter(string orderBy, string letters, string end)
+    {
+        Lead(StreamRetention.Interest);
+        AddConsumer(1, "jobs.*");
+        AddConsumer(2, "jobs.*");
+        _stream.Publish(["jobs.a", "jobs.a", "jobs.a"]);
+        Acknowledge(1, lastSent: 2, first: 1, last: 1);
+        Change(1, Narrow(letters));
+        Acknowledge(2, lastSent: 3, first: 1, last: 3);
+        Assert.Equal([2], _stream.Messages);
+        Lead(StreamRetention.Interest);
+        _interest.OnConsumersChanged();
+        RemoveDone();
+        Assert.Equal([2], _stream.Messages);
+
+        switch (end)
+        {
+            case "ack":
+                Acknowledge(1, lastSent: 2, first: 2, last: 2);
+                break;
+            case "reset":
+                Change(1, new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = 1, LastSent = 3 } });
+                break;
+            case "deletion":
+                Change(2, new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = 2 } });
+                Assert.Equal([2], _stream.Messages);
+                Change(1, new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = 1 } });
+                break;
+            default:
+                Change(1, Narrow(target: ""));
+                break;
+        }
+
+        Assert.Empty(_stream.Messages);
+
+        ChannelCommand Narrow(string target) => new()
+        {
+            ChangeConsumer = new() { Subscription = 1, Consumer = new() { Filters = { "jobs.b" }, PassedTo = 2, OrderBy = orderBy, DeadLetters = target } },
+        };
+    }
+
+    [Theory]
     [InlineData("jobs.*")]
     [InlineData("jobs.b")]
     public void AnotherFilter_AcknowledgesNothing_AndJobsInHandGoWithTheirAcks(string filter)
