@@ -87,7 +87,10 @@ internal sealed partial class ConsumerDelivery
         return true;
     });
 
-    /// <summary>The first message whose letter is owed or waited for, and that a stream of interest would not keep under a new filter; 0 for none.</summary>
+    /// <summary>
+    /// The first message of a stream of interest whose letter is owed or waited for, and that a new filter leaves out; 0 for none. A leader of an earlier
+    /// release would not keep it.
+    /// </summary>
     private async Task<ulong> FindLetterAtRiskAsync(SubjectFilter? filter)
     {
         if (!HasDeadLetters || Channel.Stream?.Retention != StreamRetention.Interest || !_plan.Failed.GivenUp.Any(IsLeftOut))

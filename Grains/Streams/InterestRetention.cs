@@ -27,6 +27,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private Dictionary<string, InterestedReader> _copiers = new(StringComparer.Ordinal);
 
+    /// <summary>The consumers that <see cref="InterestedReader.MayOweBesideFilter"/>. Mostly there is none.</summary>
+    private readonly List<InterestedReader> _owing = [];
+
     /// <summary>Messages that are due, and finished although no position shows it.</summary>
     private readonly List<Finished> _finished = [];
 
@@ -91,6 +94,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
         else if (command.ResetConsumer is { } reset && machine.Find(reset.Subscription) is { } moved)
         {
+            LookAtOwed(moved, isRemoved: false);
             if (reset.LastSent <= machine.LastSequence)
             {
                 _skipped.Remove(new SequenceRange(0, reset.LastSent));
@@ -103,6 +107,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         else if ((command.RemoveSubscription?.Subscription ?? command.ChangeConsumer?.Subscription) is { } number
             && _consumers.GetValueOrDefault(number) is { Subscription: { } consumer } need)
         {
+            LookAtOwed(consumer, isRemoved: command.RemoveSubscription is not null);
             OnLeaving(need, consumer, isRemoved: command.RemoveSubscription is not null);
         }
     }
@@ -124,12 +129,13 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         if (_consumers.Remove(number, out var former))
         {
             needs.Remove(former.Filter, former);
+            _owing.Remove(former);
         }
 
         if (machine.Find(number) is { } consumer)
         {
             var need = _consumers[number] = NeedOf(consumer);
-            needs.Add(need.Filter, need);
+            Add(needs, need);
             LookAt(need.Filter, consumer.LastSent);
         }
     }
@@ -181,6 +187,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>Removes messages that are no longer needed, as many as one turn allows, and returns their number.</summary>
     public ulong RemoveDone()
     {
+        _owing.RemoveAll(static need => !need.MayOweBesideFilter);
         var removed = 0ul;
         for (var looks = 0; looks < MaxPerTurn && IsDue;)
         {
@@ -242,7 +249,34 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             isDone |= sequence > need.PassedTo;
         }
 
-        return isDone && stream.Remove(subject, sequence);
+        return isDone && !IsOwed(sequence) && stream.Remove(subject, sequence);
+    }
+
+    /// <summary>Whether a consumer has yet to finish a message from an earlier filter. In a work queue it leaves that job to others instead.</summary>
+    private bool IsOwed(ulong sequence)
+    {
+        foreach (var need in _owing)
+        {
+            if (sequence <= need.PassedTo && need.Includes(sequence))
+            {
+                return stream.Settings.Retention == StreamRetention.Interest;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Queues such messages for a check before their consumer changes, since its filter does not lead to them.</summary>
+    private void LookAtOwed(SubscriptionState consumer, bool isRemoved)
+    {
+        if (stream.Settings.Retention == StreamRetention.Interest && _consumers.GetValueOrDefault(consumer.Number) is { MayOweBesideFilter: true } need)
+        {
+            LookAt(new SequenceRange(consumer.FirstUnacknowledged, need.PassedTo));
+            if (isRemoved && !_due.IsEmpty)
+            {
+                _finished.Add(new Finished(SubjectFilter.All, new RangeSet(consumer.Pending), By: null));
+            }
+        }
     }
 
     private Finished? FindFinished(ReadOnlySpan<byte> subject, ulong sequence)
@@ -344,6 +378,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     {
         var (needs, known) = (new PatternTree<InterestedReader>(), _consumers.ToDictionary());
         _consumers.Clear();
+        _owing.Clear();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {
             _consumers[consumer.Number] = known.GetValueOrDefault(consumer.Number) ?? NeedOf(consumer);
@@ -351,10 +386,19 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         foreach (var need in _consumers.Values.Concat(_copiers.Values))
         {
-            needs.Add(need.Filter, need);
+            Add(needs, need);
         }
 
         return needs;
+    }
+
+    private void Add(PatternTree<InterestedReader> needs, InterestedReader need)
+    {
+        needs.Add(need.Filter, need);
+        if (need.MayOweBesideFilter)
+        {
+            _owing.Add(need);
+        }
     }
 
     /// <summary>
@@ -380,6 +424,13 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         /// <summary>Later messages that the reader no longer needs, it has acknowledged or stored. Earlier ones it may only have passed over.</summary>
         public ulong PassedTo { get; set; } = ulong.MaxValue;
+
+        /// <summary>
+        /// Whether a consumer with keys or dead letters may have pending messages from an earlier filter. It still owes them a delivery or a letter. For other
+        /// consumers only the present filter counts, as in nats-server.
+        /// </summary>
+        public bool MayOweBesideFilter => subscription is { Consumer: { OrderBy.Length: > 0 } or { DeadLetters.Length: > 0 } }
+            && subscription.FirstUnacknowledged <= PassedTo;
 
         /// <summary>Whether the reader still needs the message at a sequence.</summary>
         public bool Includes(ulong sequence) => subscription is null
