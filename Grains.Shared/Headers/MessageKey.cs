@@ -99,7 +99,8 @@ public sealed class MessageKey
     {
         try
         {
-            var reader = new Utf8JsonReader(payload);
+            // The reader does not recurse: a level of nesting costs it one bit.
+            var reader = new Utf8JsonReader(payload, new JsonReaderOptions { MaxDepth = int.MaxValue });
             var isFound = payload.TrimStart(" \t\r\n"u8) is [(byte)'{', ..] && reader.Read();
             foreach (var name in _path)
             {
