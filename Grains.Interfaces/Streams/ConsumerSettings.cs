@@ -9,6 +9,9 @@ public sealed record ConsumerSettings
     /// <summary>The <see cref="OrderBy"/> of a consumer whose order was switched off. It may still have messages that were held.</summary>
     public const string NoLongerOrdered = "off";
 
+    /// <summary>The ack wait of a consumer that names none, as in nats-server.</summary>
+    public static readonly TimeSpan DefaultAckWait = TimeSpan.FromSeconds(30);
+
     /// <summary>The name, unique in the channel.</summary>
     [Id(0)] public required string Name { get; init; }
 
@@ -21,7 +24,7 @@ public sealed record ConsumerSettings
     [Id(3)] public ConsumerAcks Acks { get; init; }
 
     /// <summary>How long to wait for an ack before a message is sent again.</summary>
-    [Id(4)] public TimeSpan AckWait { get; init; } = TimeSpan.FromSeconds(30);
+    [Id(4)] public TimeSpan AckWait { get; init; } = DefaultAckWait;
 
     /// <summary>
     /// The ack wait for the first delivery, the second and so on; the last value applies to all further ones. Default empty: always the ack wait.

@@ -34,7 +34,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private readonly List<ulong> _unnoted = [];
     private readonly ulong _inheritedFloor;
     private ConsumerSettings _settings;
-    private ChannelPolicy _policy;
     private int _repeatedCount;
     private ConsumerPlace _shownFloor;
 
@@ -48,7 +47,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now, long unixMilliseconds = 0)
     {
         _settings = settings;
-        _policy = PolicyOf(settings);
         _numbers = new Ranking<ulong>((sequence, number) => _pending.TryGet(sequence, out var sent) && sent.FirstNumber == (ulong)number);
         _sequences = new Ranking<ulong>((sequence, _) => _pending.Contains(sequence));
         Failed = FailedOf(settings, state);
@@ -153,6 +151,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>The failed deliveries that the log has counted, judged by a consumer's limit.</summary>
     public static FailedDeliveries FailedOf(ConsumerSettings settings, SubscriptionSnapshot? state) => FailedDeliveries.Of(PolicyOf(settings), state?.Failed);
 
+    /// <summary>The time that a worker has for a message. No worker could answer within a backoff of 0, so that stands for the ack wait.</summary>
+    public static TimeSpan AckWaitOf(ConsumerSettings settings, uint redeliveries) => settings.Backoff.Length == 0 ? settings.AckWait
+        : settings.Backoff[Math.Min(redeliveries, settings.Backoff.Length - 1)] is { Ticks: > 0 } wait ? wait
+        : settings.AckWait > TimeSpan.Zero ? settings.AckWait
+        : ConsumerSettings.DefaultAckWait;
+
     /// <summary>The rest of a logged wait. It is no more than was left when it was logged, or a leader whose clock is hours behind would add those.</summary>
     public static long TicksLeft(RedeliveryWait wait, long unixMilliseconds)
     {
@@ -172,7 +176,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
                 .Select(sequence => (sequence, Begun: _pending[sequence].DueAt - WaitAfter(_pending[sequence].Deliveries))).ToList()
             : [];
         var hasMoved = settings.Address != _settings.Address;
-        (_settings, _policy) = (settings, PolicyOf(settings));
+        _settings = settings;
         foreach (var (sequence, begun) in waiting)
         {
             ref var sent = ref _pending[sequence];
@@ -190,7 +194,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             }
         }
 
-        Failed.Change(_policy);
+        Failed.Change(PolicyOf(settings));
         foreach (var sequence in _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: true } or { DueAt: DeliveryPump.Never }).ToList())
         {
             if (Failed.GiveUpIfTooOften(sequence))
@@ -420,14 +424,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private static ChannelPolicy PolicyOf(ConsumerSettings settings) => new()
     {
         MaxDeliveries = settings.MaxDeliveries,
-        RedeliveryWaits = settings.Backoff,
         CountsDeliveries = true,
     };
 
     private static (long Since, ulong Sequence) PlaceOf(ulong sequence, in Sent sent) => (sent.NeedsRoom ? DeliveryPump.Never : sent.Since, sequence);
 
-    private long WaitAfter(uint deliveries) =>
-        _policy.WaitAfter(Math.Max(deliveries, 1) - 1, _settings.Backoff.Length > 0 ? TimeSpan.Zero : _settings.AckWait).Ticks;
+    private long WaitAfter(uint deliveries) => AckWaitOf(_settings, Math.Max(deliveries, 1) - 1).Ticks;
 
     /// <summary>Moves the shown floor if the oldest pending message has ended. Not done for each ack, since it takes two searches.</summary>
     private void RaiseShownFloor()

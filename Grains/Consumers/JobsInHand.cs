@@ -36,7 +36,7 @@ internal sealed class JobsInHand(TimeProvider time)
     {
         if (consumer.Consumer is { UnsureJobs.Count: > 0 } split)
         {
-            var length = (long)ConsumerCodec.ToSettings(split, consumer.DurableName).AckWait.TotalMilliseconds;
+            var length = (long)ConsumerPlan.AckWaitOf(ConsumerCodec.ToSettings(split, consumer.DurableName), redeliveries: 0).TotalMilliseconds;
             var left = ConsumerPlan.TicksLeft(new RedeliveryWait { DueAt = split.UnsureUntil, Length = length }, UnixMilliseconds);
             ChangeUnsure(consumer.DurableName, static _ => false, split.UnsureJobs, Now + left);
         }
@@ -54,7 +54,7 @@ internal sealed class JobsInHand(TimeProvider time)
             (sequence, consumer.Waits?.GetValueOrDefault(sequence) switch
             {
                 _ when failed.IsGivenUp(sequence) => 0,
-                null => settings.AckWait.Ticks,
+                null => ConsumerPlan.AckWaitOf(settings, redeliveries: 0).Ticks,
                 { IsSent: true } backoff => ConsumerPlan.TicksLeft(backoff, now),
                 _ => 0,
             })));

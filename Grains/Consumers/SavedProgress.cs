@@ -144,7 +144,7 @@ internal static class SavedProgress
         }
 
         // The file has whole seconds, rounded down.
-        var wait = settings.Backoff.Length > 0 ? settings.Backoff[Math.Min(message.Deliveries, settings.Backoff.Length - 1)] : settings.AckWait;
+        var wait = ConsumerPlan.AckWaitOf(settings, message.Deliveries);
         var dueAt = ((Math.Clamp(second, 0, uint.MaxValue * 4L) + 1) * 1000) + (wait.Ticks / TimeSpan.TicksPerMillisecond);
         var left = dueAt - (now / 1_000_000);
         return left > 0 ? new RedeliveryWait { DueAt = dueAt, Length = left, IsSent = true } : null;

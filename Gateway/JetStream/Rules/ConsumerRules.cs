@@ -17,7 +17,6 @@ internal static class ConsumerRules
     private const int MaxDescriptionBytes = 4096;
     private const int MaxMetadataBytes = 128 * 1024;
 
-    private static readonly TimeSpan DefaultAckWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DefaultInactiveThreshold = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan DefaultPinTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan AckHeartbeat = TimeSpan.FromSeconds(1);
@@ -119,7 +118,7 @@ internal static class ConsumerRules
     private static TimeSpan NotNegative(TimeSpan duration) => duration < TimeSpan.Zero ? TimeSpan.Zero : duration;
 
     private static TimeSpan AckWaitOf(ConsumerConfig config) =>
-        config is { AckWait.Ticks: 0, AckPolicy: AckPolicy.All or AckPolicy.Explicit } ? DefaultAckWait : config.AckWait;
+        config is { AckWait.Ticks: 0, AckPolicy: AckPolicy.All or AckPolicy.Explicit } ? ConsumerSettings.DefaultAckWait : config.AckWait;
 
     private static ConsumerConfig WithDefaults(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits, bool isPedantic)
     {

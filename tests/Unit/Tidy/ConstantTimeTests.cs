@@ -16,7 +16,7 @@ public sealed partial class ConstantTimeTests
     private static readonly Dictionary<string, string> Kinds = new(StringComparer.Ordinal)
     {
         ["set by a protocol, or copied from nats-server"] = """
-            ClientGrain.DuplicateCheckTimeout ConsumerCleanupJob.SuccessorTime ConsumerRules.AckHeartbeat ConsumerRules.DefaultAckWait
+            ClientGrain.DuplicateCheckTimeout ConsumerCleanupJob.SuccessorTime ConsumerRules.AckHeartbeat
             ConsumerRules.DefaultInactiveThreshold ConsumerRules.DefaultPinTimeout ConsumerRules.ShortestExpiry ConsumerRules.ShortestHeartbeat
             DurableHandover.Timeout ExternalReader.FirstTimeout ExternalReader.LongestTimeout ExternalReader.Spacing LiveChannelMigration.PingInterval
             MqttConnection.ConnectTimeout MqttConnection.LongestUnread MqttConnection.Patience
