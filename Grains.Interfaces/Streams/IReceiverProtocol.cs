@@ -81,6 +81,11 @@ public interface IReceiverWriter
 
     /// <summary>Sends what was written. Completed when the receiver has room for more.</summary>
     ValueTask FlushAsync();
+
+    /// <summary>Follows the last flush of a receiver that leaves: no flush waits for an answer of its client any longer. The receiver may come back.</summary>
+    void StopWaiting()
+    {
+    }
 }
 
 /// <summary>Numbers of a delivery for its receiver.</summary>

@@ -398,6 +398,7 @@ internal sealed class ConsumerReceivers(
         }
 
         _ = FinishAsync(receiver.FlushAsync());
+        receiver.Writer.StopWaiting();
     }
 
     private async Task FinishAsync(ValueTask flushing)

@@ -114,7 +114,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
     private bool IsLong(ConsumerSettings consumer) => IsAlwaysLong || SettingsCodec.ConfigOf(consumer).AckPolicy != AckPolicy.None;
 
-    private async ValueTask WaitForRoomAsync(Connection? connection, Question? question)
+    private async ValueTask WaitForRoomAsync(Connection? connection, Question? question, bool needsAnswer)
     {
         using var deadline = new CancellationTokenSource(LongestWait, time);
         try
@@ -132,6 +132,11 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         catch (OperationCanceledException)
         {
             // The client is slow, or gone: its connection's own limits take over from here.
+        }
+
+        if (needsAnswer && question is not null)
+        {
+            await question.Answered;
         }
 
         question?.End();
@@ -178,10 +183,14 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             // Nothing to flush: the answer is handled on arrival.
         }
 
-        /// <summary>Stops waiting for the answer.</summary>
+        /// <summary>Stops waiting for the answer. May be called again.</summary>
         public void End()
         {
-            IsLost = _answered.TrySetResult();
+            if (_answered.TrySetResult())
+            {
+                IsLost = true;
+            }
+
             _router.Unsubscribe(_subscription);
         }
     }
@@ -307,6 +316,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public ValueTask FlushAsync()
         {
+            // A full window waits for its answer, for which heartbeats ask again. Earlier versions took flow control without them.
+            var needsAnswer = _unanswered >= _window && consumer.Heartbeat > TimeSpan.Zero;
             var question = consumer.HasFlowControl && (_unanswered >= _window || AreAcksDue) ? Ask() : null;
             _isIdle = false;
             if (_publisher is { } publisher)
@@ -317,8 +328,10 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
             var connection = _mostPending is { } pending && pending.PendingBytes > RoomBytes ? pending : null;
             (_publisher, _mostPending) = (null, null);
-            return connection is null && question is null ? ValueTask.CompletedTask : receivers.WaitForRoomAsync(connection, question);
+            return connection is null && question is null ? ValueTask.CompletedTask : receivers.WaitForRoomAsync(connection, question, needsAnswer);
         }
+
+        public void StopWaiting() => _question?.End();
 
         /// <summary>
         /// Whether a client listens on the inbox. A push consumer needs a subscription to exactly its subject; a pulling client may have one wildcard
@@ -364,6 +377,13 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         private Question Ask()
         {
+            // A receiver that has left and come back can be written to while a request is open. Heartbeats name only one.
+            if (_question is { Answered.IsCompleted: false })
+            {
+                _unanswered = 0;
+                return _question;
+            }
+
             var number = Interlocked.Increment(ref receivers._questionCount);
             var place = receivers.FallsBackToShort || (receivers.IsLongForLeaves && _config.AckPolicy == AckPolicy.None) ? "" : receivers.Place;
             var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{place}{consumer.Stream}.{consumer.Name}.{number}");
