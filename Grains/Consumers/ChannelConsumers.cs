@@ -174,6 +174,13 @@ internal sealed partial class ChannelConsumers(
             return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: exception.Message);
         }
 
+        if (saved is not null && saved.Consumer.OrderBy != settings.OrderBy)
+        {
+            // The level was checked for a consumer without an order. Beside a server that knows none, this one goes on at its ack floor.
+            await raiseLevel(FormatLevels.KeysAndLetters);
+            saved = services.Level.InForce >= FormatLevels.KeysAndLetters ? saved : null;
+        }
+
         var created = saved is null
             ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null }))
             : await RestoreAsync(saved);

@@ -51,10 +51,15 @@ internal static class SavedProgress
             : Parse(bytes);
         var marks = saved.Consumer ?? new ConsumerRecord();
 
-        // Only an ordered consumer can tell held messages from delivered ones.
+        // Only an ordered consumer can tell held messages from delivered ones. A configuration does not show that an order was switched off.
         if (marks.OrderBy.Length > 0 && settings.OrderBy.Length == 0)
         {
-            return null;
+            if (settings.Acks != ConsumerAcks.Explicit)
+            {
+                return null;
+            }
+
+            settings = settings with { OrderBy = ConsumerSettings.NoLongerOrdered };
         }
 
         if (settings.DeadLetters.Length > 0 && marks.DeadLettersChoice <= (uint)LetterChoice.Policy)
