@@ -34,9 +34,12 @@ internal sealed partial class DeadLetters(
     private int _unreported;
     private long _nextReport;
 
+    /// <summary>The next batch begins behind this message, so that refused letters hold up no later ones; 0 begins a round with the oldest.</summary>
+    private ulong _triedTo;
+
     /// <summary>
-    /// Ends some of the given-up messages, and returns their sequences. If the dead-letter channel did not take the copies, returns none after a growing pause,
-    /// and the caller tries again.
+    /// Ends some of the given-up messages, and returns their sequences. If the dead-letter channel did not take the copies, returns none, and the caller tries
+    /// again. Once all have been tried, that comes after a growing pause.
     /// </summary>
     public async Task<IReadOnlyCollection<ulong>> EndAsync(FailedDeliveries failed)
     {
@@ -56,6 +59,8 @@ internal sealed partial class DeadLetters(
             List<ulong> ended = result.Error is null ? [.. _copies.Gone.Concat(outcome.Stored).Order()] : [];
             if (result.Retry == PublishRetry.No)
             {
+                _triedTo = _copies.IsLast ? 0 : outcome.Refused > 0 ? _copies.Copied[^1] : _triedTo;
+
                 // The batch's number is used up. After other errors the batch may be stored, so the retry keeps the number.
                 _copies = null;
             }
@@ -64,6 +69,11 @@ internal sealed partial class DeadLetters(
             {
                 _backoff.Reset();
                 return Report(ended);
+            }
+
+            if (_copies is null && _triedTo > 0)
+            {
+                return [];
             }
 
             if (!_backoff.HasPaused)
@@ -106,7 +116,7 @@ internal sealed partial class DeadLetters(
     }
 
     /// <summary>
-    /// Copies the oldest given-up messages, as many as fit in a batch. A message that is already removed gets no copy, but ends with the others.
+    /// Copies the next given-up messages, as many as fit in a batch. A message that is already removed gets no copy, but ends with the others.
     /// </summary>
     private Copies Copy(FailedDeliveries failed)
     {
@@ -114,10 +124,13 @@ internal sealed partial class DeadLetters(
         var (copied, gone) = (new List<ulong>(), new List<ulong>());
         using var reader = channel.OpenReader();
         RecordBatch? batch = null;
-        foreach (var sequence in failed.GivenUp)
+        var isLast = true;
+        _triedTo = failed.GivenUp.Any(sequence => sequence > _triedTo) ? _triedTo : 0;
+        foreach (var sequence in failed.GivenUp.SkipWhile(sequence => sequence <= _triedTo))
         {
             if (builder.Length >= TargetBytes)
             {
+                isLast = false;
                 break;
             }
 
@@ -135,7 +148,7 @@ internal sealed partial class DeadLetters(
             (builder.Count > copied.Count ? copied : gone).Add(sequence);
         }
 
-        return new Copies(copied, gone, builder.Count == 0 ? default : builder.Build(ProducerId(), ++_lastNumber));
+        return new Copies(copied, gone, builder.Count == 0 ? default : builder.Build(ProducerId(), ++_lastNumber), isLast);
     }
 
     private void Copy(in RecordBatch batch, ulong sequence, uint deliveries, RecordBatchBuilder builder)
@@ -186,5 +199,5 @@ internal sealed partial class DeadLetters(
     private partial void LogFailed(Exception exception, ChannelName target, string subscription, ChannelName channel);
 
     /// <summary>Copies on their way to the dead-letter channel, which must not change before their result is known.</summary>
-    private sealed record Copies(List<ulong> Copied, List<ulong> Gone, ReadOnlyMemory<byte> Batch);
+    private sealed record Copies(List<ulong> Copied, List<ulong> Gone, ReadOnlyMemory<byte> Batch, bool IsLast);
 }

@@ -187,8 +187,8 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Gateways check the size for clients of JetStream only. The dead letters of channels, which have no headers, are exempt: one that never fits would hold
-    /// up those behind it.
+    /// Gateways check the size for clients of JetStream only. The dead letters of channels, which have no headers, are exempt: one that never fits would keep
+    /// its message pending for ever.
     /// </summary>
     private bool IsOversizedStreamingPublish(in Record record) =>
         record.Payload.Length - (record.IsEncrypted ? PayloadCipher.OverheadBytes : 0) > Settings.MaxMessageBytes
