@@ -207,7 +207,6 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         /// <summary>The end of the ack subjects, with its dot; empty for none.</summary>
         private byte[] _ending = [];
-        private byte[]? _group;
         private InternalPublisher? _publisher;
         private Connection? _mostPending;
         private long _window = FirstWindowBytes;
@@ -218,16 +217,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private long _unaskedCount = 1;
         private bool _isIdle;
 
-        public bool IsHeard
-        {
-            get
-            {
-                var publisher = receivers._replies.Rent();
-                var isHeard = IsHeardBy(publisher) && !publisher.IsAbandoned(_inbox);
-                receivers._replies.Return(publisher);
-                return isHeard;
-            }
-        }
+        public bool IsHeard => receivers._replies.IsHeard(_inbox, PushGroup);
+
+        private byte[]? PushGroup => consumer.Address.Length == 0 ? null : field ??= Encoding.UTF8.GetBytes(_config.DeliverGroup ?? string.Empty);
 
         /// <summary>Whether acks are due from a client that acknowledges by flow control: before the consumer runs out of room, and when it is idle.</summary>
         private bool AreAcksDue => _config.AckPolicy == AckPolicy.FlowControl && _question is not { Answered.IsCompleted: false }
@@ -239,7 +231,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public bool TryWrite(in Record message, in DeliveryNumbers numbers)
         {
-            if (!IsHeardBy(Publisher))
+            if (!Publisher.IsListenedTo(_inbox, PushGroup))
             {
                 return false;
             }
@@ -332,14 +324,6 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         }
 
         public void StopWaiting() => _question?.End();
-
-        /// <summary>
-        /// Whether a client listens on the inbox. A push consumer needs a subscription to exactly its subject; a pulling client may have one wildcard
-        /// subscription for all its inboxes.
-        /// </summary>
-        private bool IsHeardBy(InternalPublisher publisher) => consumer.Address.Length == 0
-            ? publisher.IsAwaited(_inbox)
-            : publisher.HasSubscriber(_inbox, _group ??= Encoding.UTF8.GetBytes(_config.DeliverGroup ?? string.Empty));
 
         /// <summary>Writes the ack subject of a delivery, into a new array if the target is too small.</summary>
         private Span<byte> WriteReply(Span<byte> target, in Record message, in DeliveryNumbers numbers)

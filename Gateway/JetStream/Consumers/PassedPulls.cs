@@ -119,8 +119,8 @@ internal sealed class PassedPulls(IGrainFactory grains, ChannelClient channels, 
                     if (now - watch.Swept >= Grace)
                     {
                         watch.Swept = now;
-                        watch.Remove(watch.Pulls.Where(
-                            pull => (!isInDoubt && pull.Value.Expiry < now - Grace) || (pull.Value.Taken < now - Grace && !IsHeard(pull.Key))));
+                        watch.Remove(watch.Pulls.Where(pull => (!isInDoubt && pull.Value.Expiry < now - Grace)
+                            || (pull.Value.Taken < now - Grace && !replies.IsHeard(Encoding.UTF8.GetBytes(pull.Key)))));
                     }
 
                     if (watch.Pulls.Count == 0)
@@ -195,14 +195,6 @@ internal sealed class PassedPulls(IGrainFactory grains, ChannelClient channels, 
                 lost.ForEach(inbox => replies.SendWithHeaders(inbox, ConsumerStatus.LeadershipChange, payload: []));
             }
         }
-    }
-
-    private bool IsHeard(string inbox)
-    {
-        var (publisher, subject) = (replies.Rent(), Encoding.UTF8.GetBytes(inbox));
-        var isHeard = publisher.Reaches(subject) && !publisher.IsAbandoned(subject);
-        replies.Return(publisher);
-        return isHeard;
     }
 
     private readonly record struct Pull(TimeSpan Taken, TimeSpan Expiry);

@@ -37,6 +37,12 @@ public sealed class InternalPublisher
     /// <summary>Whether a subscriber may be waiting on this subject, not counting those that listen to everything. Always true with an uplink.</summary>
     public bool IsAwaited(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).IsAwaited;
 
+    /// <summary>
+    /// Whether a client listens on an inbox. Pushed messages need a subscription to exactly their subject, in their queue group unless that is empty. Answers
+    /// to a request have a null group: their client may have one wildcard subscription for all its inboxes.
+    /// </summary>
+    public bool IsListenedTo(ReadOnlySpan<byte> inbox, byte[]? pushGroup) => pushGroup is null ? IsAwaited(inbox) : HasSubscriber(inbox, pushGroup);
+
     /// <summary>The size beyond which no hub or leaf that wants a subject takes a message.</summary>
     public int FindPayloadLimit(ReadOnlySpan<byte> subject) =>
         _dispatcher.Match(subject).Peers.Max(static peer => (peer as PacedPeer)?.MaxPayloadBytes) ?? int.MaxValue;

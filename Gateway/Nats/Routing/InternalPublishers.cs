@@ -79,6 +79,15 @@ public sealed class InternalPublishers(SubjectRouter router)
         return hasSubscriber;
     }
 
+    /// <summary>As <see cref="InternalPublisher.IsListenedTo"/>, but false also where the client of a request from another account has gone.</summary>
+    public bool IsHeard(ReadOnlySpan<byte> inbox, byte[]? pushGroup = null)
+    {
+        var publisher = Rent();
+        var isHeard = publisher.IsListenedTo(inbox, pushGroup) && !publisher.IsAbandoned(inbox);
+        Return(publisher);
+        return isHeard;
+    }
+
     /// <summary>
     /// Waits until a departing client has left this server and, as far as can be known, has subscribed to <paramref name="subject"/> at another. The
     /// wait for the subscription is limited, and skipped if the subject is null.
