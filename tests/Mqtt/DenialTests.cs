@@ -296,24 +296,46 @@ public sealed class DenialTests(SharedServer server)
         Assert.Equal(1, await device.SubscribeAsync("pump", 1));
     }
 
-    [Fact, Trait("Stage", "extended")]
-    public async Task A_hidden_subscription_that_is_made_again_keeps_its_messages()
+    [Theory, InlineData("pump"), InlineData("$share/g/pump"), Trait("Stage", "extended")]
+    public async Task A_hidden_subscription_that_is_made_again_keeps_its_messages(string filter)
     {
         await using var own = new MqttServer { More = "max_subscriptions: 2" };
         var hello = Hello.Lasting(5);
         using var first = await ConnectAsync(await own.GetPortAsync(), hello);
-        await first.SubscribeAsync([("valve", 1), ("pump", 1)]);
+        await first.SubscribeAsync([("valve", 1), (filter, 1)]);
         await first.DisconnectAsync();
         using var publisher = await ConnectAsync(own.Port);
         await publisher.PublishAsync("pump", "waiting");
         await EditAsync(own, "max_subscriptions: 2", "max_subscriptions: 1");
         using var second = await ConnectAsync(own.Port, hello);
         await second.UnsubscribeAsync("valve");
-        await second.SendAsync(Packet(0x82, [.. Two(1), 0, .. Text("pump"), 1]));
+        await second.SendAsync(Packet(0x82, [.. Two(1), 0, .. Text(filter), 1]));
         await second.ReadAsync();
 
         using var third = await ConnectAsync(own.Port, hello);
         await publisher.PublishAsync("pump", "new");
+        Assert.Equal("waiting", await third.TakeAsync());
+    }
+
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_reload_that_makes_room_for_a_hidden_subscription_ends_the_connection()
+    {
+        await using var own = new MqttServer { More = "max_subscriptions: 3" };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync([("valve", 1), ("fan", 1), ("pump", 1)]);
+        await first.DisconnectAsync();
+        await EditAsync(own, "max_subscriptions: 3", "max_subscriptions: 2");
+        using var second = await ConnectAsync(own.Port, hello);
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("pump", "waiting");
+        await EditAsync(own, "max_subscriptions: 2", "max_subscriptions: 1");
+        await second.PingAsync();
+
+        await EditAsync(own, "max_subscriptions: 1", "max_subscriptions: 3");
+        await publisher.PublishAsync("valve", "still connected");
+        Assert.Equal(0x98, await second.ExpectEndAsync());
+        using var third = await ConnectAsync(own.Port, hello);
         Assert.Equal("waiting", await third.TakeAsync());
     }
 

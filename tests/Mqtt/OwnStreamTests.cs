@@ -460,6 +460,8 @@ public sealed class OwnStreamTests(SharedServer server)
         [
             "a dead letter", "null", """{"client_id":"a","subscriptions":[null]}""", """{"client_id":"a","served":[null]}""",
             """{"client_id":"a","share":{"members":[null]}}""", """{"client_id":"a","share":{"moves":[{}]}}""",
+            """{"client_id":"a","share":{"members":[{"session":"b"}]}}""",
+            """{"client_id":"a","expiry":4294967295,"served":[{"subscription":{"filter":""},"pass":{"denied":[],"hidden":[]}}]}""",
         ];
         foreach (var record in records)
         {
@@ -471,7 +473,12 @@ public sealed class OwnStreamTests(SharedServer server)
         await publisher.PublishAsync(topic, "served");
         Assert.Equal("served", await bystander.TakeAsync());
         await bystander.DisconnectAsync();
-        await Eventually.HoldsAsync(async () => (await FindAsync(nats, "$MQTT_log")).Info.State.Messages == 0);
+        var process = await server.GetAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            Assert.DoesNotContain("account BROKEN cannot be tended", process.Log, StringComparison.Ordinal);
+            return (await FindAsync(nats, "$MQTT_log")).Info.State.Messages == 0;
+        }).WaitAsync(Timeouts.Long);
         foreach (var record in records)
         {
             using var back = await ConnectAsync(server.Port, victim with { Id = record });
