@@ -49,7 +49,7 @@ internal sealed partial class MqttConnection
         StopListening(subscription);
         if (isResumed)
         {
-            _subscriptions.Set(new SessionSubscription(subscription.Record, subscription.Filter) { Refusal = refusal });
+            _subscriptions.Set(new SessionSubscription(subscription.Record, subscription.Filter) { Refusal = refusal, IsShareFull = true });
         }
     }
 

@@ -227,8 +227,7 @@ internal sealed partial class MqttConnection
             }
 
             // Only a new connection reads the log again. A shared subscription that was full has kept nothing for this session.
-            if (session.IsPersistent
-                && former is { IsHidden: true, Record.ReadsLog: true } and ({ Filter.Group: null } or { Refusal: ReasonCode.NotAuthorized }))
+            if (session.IsPersistent && former is { IsHidden: true, IsShareFull: false, Record.ReadsLog: true })
             {
                 throw new MqttException(ReasonCode.AdministrativeAction, "a refused subscription is allowed again, and the next connection gets its messages");
             }

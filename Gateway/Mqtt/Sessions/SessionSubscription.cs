@@ -38,6 +38,9 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>Whether it delivers nothing on this connection. It stays in the session, and so do the messages that wait for it.</summary>
     public bool IsHidden => Refusal != ReasonCode.Success;
 
+    /// <summary>Whether it is hidden because its shared subscription had no room for another member.</summary>
+    public bool IsShareFull { get; init; }
+
     /// <summary>Whether the user may have a filter that ends with <c>#</c>, but not the level above.</summary>
     public bool IsParentDenied { get; init; }
 
