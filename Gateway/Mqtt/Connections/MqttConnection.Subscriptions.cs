@@ -122,6 +122,11 @@ internal sealed partial class MqttConnection
         && Connection.Permissions?.AllowSubscribe(
             Encoding.UTF8.GetBytes(patterns[subscription.IsParentDenied ? 1 : 0]), Encoding.UTF8.GetBytes(group ?? "")) != false;
 
+    /// <summary>Whether the connection has room now for a subscription that its limit has hidden. Only one is tried, since each refusal is counted.</summary>
+    private bool HasGainedRoom(Session session) =>
+        Array.Find(session.Subscriptions, static one => one is { Refusal: ReasonCode.QuotaExceeded, IsShareFull: false }) is { Filter: var (patterns, group) }
+        && client.CheckSubscribe(Encoding.UTF8.GetBytes(patterns[0]), Encoding.UTF8.GetBytes(group ?? ""), sid: []) == ProtocolError.None;
+
     /// <summary>Restores the subscriptions of an earlier connection. Those that this one may not have are hidden.</summary>
     private void Resubscribe(SessionRecord stored, ulong end)
     {

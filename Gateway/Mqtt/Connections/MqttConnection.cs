@@ -71,8 +71,21 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         _timer = Time.CreateTimer(static state => ((MqttConnection)state!).OnElapsed(), this, timeout, Timeout.InfiniteTimeSpan);
     }
 
-    public void Limit(int maxControlLineBytes, int maxPayloadBytes) => (_maxSubjectBytes, _maxPayloadBytes) =
-        (Math.Min(maxControlLineBytes, AccountStores.MaxSubjectBytes), Math.Min(maxPayloadBytes, Records.NewRecord.MaxContentBytes / 2));
+    /// <summary>Also called at each reload, whereas <see cref="TakeRights"/> is only if the users have changed.</summary>
+    public void Limit(int maxControlLineBytes, int maxPayloadBytes)
+    {
+        _maxSubjectBytes = Math.Min(maxControlLineBytes, AccountStores.MaxSubjectBytes);
+        _maxPayloadBytes = Math.Min(maxPayloadBytes, Records.NewRecord.MaxContentBytes / 2);
+        if (_session is { } session)
+        {
+            // The gate waits for a connection that is just hiding subscriptions by the former limit.
+            using var rights = client.RightsGate.EnterScope();
+            if (session.HasHidden && HasGainedRoom(session))
+            {
+                Close(ReasonCode.AdministrativeAction);
+            }
+        }
+    }
 
     public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error)
     {
