@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
@@ -142,12 +143,14 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return true;
     }
 
-    /// <summary>The deserializer lets null through wherever it stands.</summary>
+    /// <summary>The deserializer lets null through wherever it stands, and any text for a filter.</summary>
     private static bool IsWhole(SessionRecord record) =>
         record is { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
         && Array.TrueForAll(record.Subscriptions, static one => one?.Filter is not null)
         && Array.TrueForAll(record.Passes ?? [], IsWhole)
-        && Array.TrueForAll(record.Served ?? [], static one => one is { Subscription.Filter: not null } && IsWhole(one.Pass))
+        && Array.TrueForAll(
+            record.Served ?? [], static one => one is { Subscription.Filter: { } filter } && TopicFilter.Parse(filter) is not null && IsWhole(one.Pass))
+        && (record.Share is null || TopicFilter.Parse(record.ClientId) is { Group: not null })
         && Array.TrueForAll(record.Share?.Members ?? [], static one => one?.Session is not null && HasNoNull(one.Barred ?? []))
         && Array.TrueForAll(
             record.Share?.Moves ?? [], static one => one is { Sequences: not null, Inbox: { Session: not null, Subscription.Filter: not null } });
