@@ -82,7 +82,7 @@ internal sealed partial class Sweeper
 
     /// <summary>
     /// Gives up what a permission keeps, as far as it is not among the session's newest messages. Those that the client has got count too, since the log keeps
-    /// them behind the others. False if nothing was to do here, or the other limits are to be checked as well.
+    /// them behind the others. True if the cut has brought the session back within its limit.
     /// </summary>
     private async Task<bool> TryLimitHiddenAsync(Entry entry, SessionRecord record, HiddenRange hidden)
     {
@@ -116,7 +116,7 @@ internal sealed partial class Sweeper
             LogHiddenDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, excess);
         }
 
-        return last == wanted || record is { Server: null, Share: null };
+        return last == wanted;
     }
 
     /// <summary>The client may hold the packet id of a dropped delivery of QoS 2, so that one is released.</summary>
