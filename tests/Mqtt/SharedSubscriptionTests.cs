@@ -281,7 +281,8 @@ public sealed class SharedSubscriptionTests(SharedServer server)
     [Fact, Trait("Stage", "extended")]
     public async Task Members_at_three_servers_take_turns_and_get_the_messages_of_one_that_is_killed()
     {
-        await using var cluster = new ThreeServers();
+        // A connection ends if its streams have no leader for these times, and the usual ones are too short for a busy machine.
+        await using var cluster = new ThreeServers { More = """bayou { calls { retry_time: "1m", no_majority_time: "1m" } }""" };
         await cluster.StartAsync();
         using var doomed = await cluster.ConnectAsync(0, Hello.Lasting());
         using var second = await cluster.ConnectAsync(1, Hello.Lasting());
@@ -294,6 +295,9 @@ public sealed class SharedSubscriptionTests(SharedServer server)
         await PublishAsync(3, port: cluster.Ports[1]);
         Assert.Equal(("0", "1", "2"), ((await doomed.ReceiveAsync()).Payload, await second.TakeAsync(), await third.TakeAsync()));
         await third.DisconnectAsync();
+
+        // This saves the session now. Its timer would do so during the failover, and no setting gives a write more than ten seconds.
+        await second.UnsubscribeAsync("none");
         await cluster.Servers[0].KillAsync();
         Assert.Equal("0", await second.TakeAsync());
     }

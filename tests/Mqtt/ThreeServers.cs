@@ -12,6 +12,9 @@ internal sealed class ThreeServers : IAsyncDisposable
 
     public List<ServerProcess> Servers { get; } = [];
 
+    /// <summary>More settings at the top level.</summary>
+    public string More { get; init; } = "";
+
     public async Task StartAsync()
     {
         foreach (var (index, route) in _routes.Index())
@@ -87,6 +90,7 @@ internal sealed class ThreeServers : IAsyncDisposable
             cluster { name: three, listen: "127.0.0.1:{{route}}", routes: [ {{urls}} ] }
             mqtt { listen: "127.0.0.1:{{Ports[^1]}}", authorization { timeout: "8760h" } }
             {{role}}
+            {{More}}
             """);
         Servers.Add(ServerProcess.Begin(launch));
         return Servers[^1];
