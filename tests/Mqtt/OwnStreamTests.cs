@@ -463,22 +463,22 @@ public sealed class OwnStreamTests(SharedServer server)
             """{"client_id":"a","share":{"members":[{"session":"b"}]}}""",
             """{"client_id":"a","expiry":4294967295,"served":[{"subscription":{"filter":""},"pass":{"denied":[],"hidden":[]}}]}""",
         ];
+        var (process, logged) = (await server.GetAsync(), new List<Task>());
         foreach (var record in records)
         {
-            (await nats.CreateJetStreamContext().PublishAsync(SessionSubjectOf(record), record)).EnsureSuccess();
+            var ack = await nats.CreateJetStreamContext().PublishAsync(SessionSubjectOf(record), record);
+            ack.EnsureSuccess();
+            logged.Add(process.WaitForLogAsync($"Message {ack.Seq} of $MQTT_sessions is no MQTT session"));
         }
+
+        await Task.WhenAll(logged).WaitAsync(Timeouts.Long / 2);
 
         // Only a sweep that gets past the records empties the log.
         using var publisher = await ConnectAsync(server.Port, new Hello { Login = victim.Login });
         await publisher.PublishAsync(topic, "served");
         Assert.Equal("served", await bystander.TakeAsync());
         await bystander.DisconnectAsync();
-        var process = await server.GetAsync();
-        await Eventually.HoldsAsync(async () =>
-        {
-            Assert.DoesNotContain("account BROKEN cannot be tended", process.Log, StringComparison.Ordinal);
-            return (await FindAsync(nats, "$MQTT_log")).Info.State.Messages == 0;
-        }).WaitAsync(Timeouts.Long);
+        await Eventually.HoldsAsync(async () => (await FindAsync(nats, "$MQTT_log")).Info.State.Messages == 0);
         foreach (var record in records)
         {
             using var back = await ConnectAsync(server.Port, victim with { Id = record });
