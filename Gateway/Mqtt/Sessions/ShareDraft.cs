@@ -117,17 +117,25 @@ internal sealed partial class ShareDraft
         if (_members.Find(id) is { Server: not null } former)
         {
             var hasRoom = rights.Barred.Sum(static pattern => pattern.Length + 3) <= MaxPatternBytes / _members.Count;
-            var hasGainedRight = former.Barred?.Except(rights.Barred, StringComparer.Ordinal).Any() == true;
             var member = former with
             {
                 Denied = rights.Denied,
                 Barred = rights.Barred.Length > 0 && hasRoom ? rights.Barred : null,
-                Refused = hasGainedRight ? [] : former.Refused,
                 Waits = waits || rights.IsNew,
                 Sending = sending.Count == 0 ? [] : Array.FindAll(former.Taken, sending.Contains),
             };
             _members.Replace(member);
             MustBeStored |= member.Sending.Except(former.Sending).Any() || !member.Barred.AsSpan().SequenceEqual(former.Barred);
+        }
+    }
+
+    /// <summary>Lets a member be dealt the messages that it has refused.</summary>
+    public void ForgetRefusals(long id)
+    {
+        if (_members.Find(id) is { Refused.Length: > 0 } member)
+        {
+            _members.Replace(member with { Refused = [] });
+            MustBeStored = true;
         }
     }
 

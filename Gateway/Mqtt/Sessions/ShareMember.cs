@@ -29,6 +29,9 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     private bool _waits;
     private bool _isSubscribed = true;
 
+    /// <summary>How often its user has gained a right: in all, until the last draft, and until the last stored record.</summary>
+    private (int All, int Drafted, int Stored) _gains;
+
     /// <summary>Null until the connection has ended; then whether the session stays a member.</summary>
     private bool? _stays;
 
@@ -43,7 +46,19 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     /// <summary>The subscription with its newest options.</summary>
     public required SessionSubscription Subscription { get; set; }
 
-    public required MemberRights Rights { private get; set; }
+    public required MemberRights Rights
+    {
+        private get;
+        set
+        {
+            lock (_gate)
+            {
+                // The record cannot tell: it may have had no room for the former rights, or no write while they held.
+                _gains.All += field?.Barred.Except(value.Barred, StringComparer.Ordinal).Any() == true ? 1 : 0;
+                field = value;
+            }
+        }
+    }
 
     /// <summary>The number of members at which it is refused.</summary>
     public required int MaxMembers { private get; init; }
@@ -178,6 +193,12 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             }
 
             draft.Settle(Id, _completed, _refused, _isSubscribed);
+            _gains.Drafted = _gains.All;
+            if (_gains.Drafted != _gains.Stored)
+            {
+                draft.ForgetRefusals(Id);
+            }
+
             draft.Describe(Id, Rights, _waits, _stays is null ? _sending : Nothing);
             draft.SetBusy(Id, isBusy);
             draft.BeginMoves(Id, _moving);
@@ -200,6 +221,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
             _completed.IntersectWith(taken);
             _refused.IntersectWith(taken);
             _sending.IntersectWith(taken);
+            _gains.Stored = _gains.Drafted;
             _moving.Keys.Except(taken).ToList().ForEach(sequence => _moving.Remove(sequence));
             (_taken, _hasUnread, HasJoined, _isOver) = (taken, _unread.Count > 0, true, stored?.Server is null);
             isExpelled = _isOver && _isSubscribed && _stays is null && !IsRefused;

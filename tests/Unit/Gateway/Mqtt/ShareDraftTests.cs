@@ -84,6 +84,35 @@ public sealed class ShareDraftTests
     }
 
     [Fact]
+    public void MemberThatGainsARight_ForgetsItsRefusalsOnce_ThoughTheRecordNeverHadItsRights()
+    {
+        var (entry, other) = (Member(1, "a", epoch: 1) with { Refused = [4] }, Member(2, "b", epoch: 1) with { Taken = [4] });
+        var member = new ShareMember(share: null!, entry, isResumed: false, wake: static () => { }, expel: static () => { })
+        {
+            Subscription = null!,
+            Rights = new MemberRights(0, ["t"], IsNew: false),
+            MaxMembers = 2,
+            IsBusy = static _ => false,
+        };
+        Assert.Equal([4ul], DraftRefused());
+        member.Rights = new MemberRights(0, [], IsNew: false);
+        member.Accept(entry);
+
+        // The first write may fail.
+        Assert.Empty(DraftRefused());
+        Assert.Empty(DraftRefused());
+        member.Accept(entry);
+        Assert.Equal([4ul], DraftRefused());
+
+        ulong[] DraftRefused()
+        {
+            var draft = DraftOf(entry, other);
+            member.WriteTo(draft, end: 5, hasRoom: true);
+            return MembersOf(draft).Single(static one => one.Id == 1).Refused;
+        }
+    }
+
+    [Fact]
     public void RefusedMessages_HoldUpNoOthers_AndStayUntilTheSweeperCuts()
     {
         ulong[] taken = [.. Enumerable.Range(1, 20_000).Select(static number => (ulong)number)];
