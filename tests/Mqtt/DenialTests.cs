@@ -288,6 +288,28 @@ public sealed class DenialTests(SharedServer server)
     }
 
     [Fact, Trait("Stage", "extended")]
+    public async Task A_reload_that_makes_room_for_the_level_above_a_filter_ends_the_connection()
+    {
+        await using var own = new MqttServer { More = "max_subscriptions: 2" };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync("valve/#", 0);
+        await first.DisconnectAsync();
+        await EditAsync(own, "max_subscriptions: 2", "max_subscriptions: 1");
+        using var second = await ConnectAsync(own.Port, hello);
+        await second.PingAsync();
+
+        await EditAsync(own, "max_subscriptions: 1", "max_subscriptions: 2");
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("valve/state", "still connected");
+        Assert.Equal(0x98, await second.ExpectEndAsync());
+        using var third = await ConnectAsync(own.Port, hello);
+        await third.PingAsync();
+        await publisher.PublishAsync("valve", "above");
+        Assert.Equal("valve", (await third.ReceiveAsync()).Topic);
+    }
+
+    [Fact, Trait("Stage", "extended")]
     public async Task A_new_filter_without_room_for_the_level_above_it_is_refused_whole()
     {
         await using var own = new MqttServer { More = "max_subscriptions: 1" };

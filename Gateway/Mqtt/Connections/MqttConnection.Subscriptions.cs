@@ -122,9 +122,10 @@ internal sealed partial class MqttConnection
         && Connection.Permissions?.AllowSubscribe(
             Encoding.UTF8.GetBytes(patterns[subscription.IsParentDenied ? 1 : 0]), Encoding.UTF8.GetBytes(group ?? "")) != false;
 
-    /// <summary>Whether the connection has room now for a subscription that its limit has hidden. Only one is tried, since each refusal is counted.</summary>
+    /// <summary>Whether the connection has room now for a subject that its limit has kept out. Only one is tried, since each refusal is counted.</summary>
     private bool HasGainedRoom(Session session) =>
-        Array.Find(session.Subscriptions, static one => one is { Refusal: ReasonCode.QuotaExceeded, IsShareFull: false }) is { Filter: var (patterns, group) }
+        Array.Find(session.Subscriptions, static one => one is { Refusal: ReasonCode.QuotaExceeded, IsShareFull: false } or { IsParentOverLimit: true })
+            is { Filter: var (patterns, group) }
         && client.CheckSubscribe(Encoding.UTF8.GetBytes(patterns[0]), Encoding.UTF8.GetBytes(group ?? ""), sid: []) == ProtocolError.None;
 
     /// <summary>Restores the subscriptions of an earlier connection. Those that this one may not have are hidden.</summary>
@@ -363,7 +364,7 @@ internal sealed partial class MqttConnection
         }
 
         var (group, granted) = (filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group), new List<string>());
-        var isParentDenied = false;
+        var parentError = ProtocolError.None;
         lock (client.RightsGate)
         {
             foreach (var pattern in filter.Patterns)
@@ -396,14 +397,20 @@ internal sealed partial class MqttConnection
                 else
                 {
                     // The permission for "a.>" does not include "a".
-                    isParentDenied = error == ProtocolError.SubscriptionViolation;
+                    parentError = error;
                 }
             }
         }
 
+        var (isParentDenied, isParentOverLimit) = (parentError == ProtocolError.SubscriptionViolation, parentError == ProtocolError.MaxSubscriptionsExceeded);
+        if (isParentOverLimit)
+        {
+            Refuse(record with { Filter = record.Filter[..^"/#".Length] }, ReasonCode.QuotaExceeded, "the client has as many as it may have");
+        }
+
         record = granted.Count > 1 && record is { ReadsLog: true, HasHadParent: false } ? _session!.GainParent(record) : record;
         var claimed = isParentDenied || record.HasHadParent ? filter : filter with { Patterns = [.. granted] };
-        subscription = new SessionSubscription(record, claimed) { IsParentDenied = isParentDenied };
+        subscription = new SessionSubscription(record, claimed) { IsParentDenied = isParentDenied, IsParentOverLimit = isParentOverLimit };
         return ReasonCode.Success;
     }
 

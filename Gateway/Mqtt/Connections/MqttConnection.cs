@@ -80,7 +80,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         {
             // The gate waits for a connection that is just hiding subscriptions by the former limit.
             using var rights = client.RightsGate.EnterScope();
-            if (session.HasHidden && HasGainedRoom(session))
+            if (HasGainedRoom(session))
             {
                 Close(ReasonCode.AdministrativeAction);
             }

@@ -44,6 +44,9 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
     /// <summary>Whether the user may have a filter that ends with <c>#</c>, but not the level above.</summary>
     public bool IsParentDenied { get; init; }
 
+    /// <summary>Whether the limit on the connection's subscriptions has left no room for that level. Its messages of QoS 0 do not arrive.</summary>
+    public bool IsParentOverLimit { get; init; }
+
     public static bool IsInboxFilter(string filter) => filter.StartsWith(InboxFilter, StringComparison.Ordinal);
 
     public static SubscriptionRecord InboxOf(string key, ulong since) => new() { Filter = InboxFilter + key, Qos = 2, Since = since };
