@@ -361,6 +361,29 @@ public sealed class DenialTests(SharedServer server)
         Assert.Equal("waiting", await third.TakeAsync());
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_reload_that_makes_room_looks_past_a_hidden_subscription_that_is_denied()
+    {
+        await using var own = new MqttServer
+        {
+            More = """max_subscriptions: 3, no_auth_user: u, authorization { users: [ { user: u, permissions { subscribe { deny: "none" } } } ] }""",
+        };
+        var hello = Hello.Lasting(5);
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.SubscribeAsync([("valve", 1), ("fan", 1), ("pump", 1)]);
+        await first.DisconnectAsync();
+        await EditAsync(own, "max_subscriptions: 3", "max_subscriptions: 1");
+        using var second = await ConnectAsync(own.Port, hello);
+        await second.PingAsync();
+        await ReloadAsync(own, "none", "fan");
+        await second.PingAsync();
+
+        await EditAsync(own, "max_subscriptions: 1", "max_subscriptions: 3");
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("valve", "still connected");
+        Assert.Equal(0x98, await second.ExpectEndAsync());
+    }
+
     /// <summary>The other member's window is full, so the restricted one is dealt the message and refuses it.</summary>
     [Fact, Trait("Stage", "extended")]
     public async Task A_member_with_a_clean_session_gets_what_it_has_refused_when_its_right_returns()

@@ -122,11 +122,15 @@ internal sealed partial class MqttConnection
         && Connection.Permissions?.AllowSubscribe(
             Encoding.UTF8.GetBytes(patterns[subscription.IsParentDenied ? 1 : 0]), Encoding.UTF8.GetBytes(group ?? "")) != false;
 
-    /// <summary>Whether the connection has room now for a subject that its limit has kept out. Only one is tried, since each refusal is counted.</summary>
-    private bool HasGainedRoom(Session session) =>
-        Array.Find(session.Subscriptions, static one => one is { Refusal: ReasonCode.QuotaExceeded, IsShareFull: false } or { IsParentOverLimit: true })
-            is { Filter: var (patterns, group) }
-        && client.CheckSubscribe(Encoding.UTF8.GetBytes(patterns[0]), Encoding.UTF8.GetBytes(group ?? ""), sid: []) == ProtocolError.None;
+    /// <summary>Whether there is room now for a subject that the limit has kept out. The first refusal for room ends the search, as each is counted.</summary>
+    private bool HasGainedRoom(Session session) => session.Subscriptions
+        .Where(static one => one is { Refusal: ReasonCode.QuotaExceeded, IsShareFull: false } or { IsParentOverLimit: true })
+        .Select(one => client.CheckSubscribe(
+            Encoding.UTF8.GetBytes(TopicFilter.Parse(one.Record.Filter)!.Patterns[one.IsParentOverLimit ? 1 : 0]),
+            Encoding.UTF8.GetBytes(one.Filter.Group ?? ""),
+            sid: []))
+        .TakeWhile(static error => error != ProtocolError.MaxSubscriptionsExceeded)
+        .Contains(ProtocolError.None);
 
     /// <summary>Restores the subscriptions of an earlier connection. Those that this one may not have are hidden.</summary>
     private void Resubscribe(SessionRecord stored, ulong end)
