@@ -20,7 +20,8 @@ internal sealed class UpgradeLoad : IAsyncDisposable
     private static readonly string[] Channels = ["servers", "gateway"];
     private static readonly TimeSpan AnswerBudget = TimeSpan.FromSeconds(1);
 
-    private readonly ChaosHistory _history = new();
+    /// <summary>On a busy machine the last deliveries of a leader that hands over can arrive late, which the manual allows.</summary>
+    private readonly ChaosHistory _history = new(mayOvertake: true);
     private readonly BayouTarget _target = new();
     private readonly List<ChaosPublisher> _publishers = [];
     private readonly List<ChaosSubscriber> _subscribers = [];
