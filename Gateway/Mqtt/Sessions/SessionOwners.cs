@@ -173,7 +173,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         {
             if (await stores.PublishAsync(record.Will!, record.Epoch) is { } owed)
             {
-                await stores.Sessions.TryWriteAsync(session.Key, session.Version, record with { Will = owed });
+                await stores.Sessions.TryKeepWillAsync(session.Key, session.Version, record with { Will = owed });
             }
             else if (isSettled && record.Epoch != 0)
             {
@@ -238,7 +238,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         return (true, await keeping);
 
         async Task<bool> PublishOrKeepAsync() => will is not null && await stores.PublishAsync(will, next.Epoch) is { } owed
-            && await stores.Sessions.TryWriteAsync(session.Key, version, next with { Will = owed }) is not null;
+            && await stores.Sessions.TryKeepWillAsync(session.Key, version, next with { Will = owed });
     }
 
     private async Task PublishLaterAsync(StoredSession session, TimeSpan delay, Action<Exception> onFailed)

@@ -120,6 +120,13 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return stream.WriteAsync(Encoding.ASCII.GetBytes(Prefix + key), HeadersOf(version, grows, life), payload);
     }
 
+    /// <summary>
+    /// Puts a will that has found no room back into a version of its session; false if another has replaced that. Without its will the record may have
+    /// expired while the stores were slow, and then only the will is kept.
+    /// </summary>
+    public async Task<bool> TryKeepWillAsync(string key, ulong version, SessionRecord record) =>
+        (await TryWriteAsync(key, version, record) ?? await TryWriteAsync(key, version: 0, (record with { Expiry = 0 }).Leave(Now))) is not null;
+
     /// <summary>Stores the subscriptions of a record in one of the session's places; null if the version is not current.</summary>
     public async Task<(ulong Sequence, int Bytes)?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record, bool grows)
     {
