@@ -10,7 +10,7 @@ namespace Bayou.MqttTests;
 public sealed class HubWithEdge : IAsyncDisposable
 {
     private static readonly string[] Names =
-        ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy"];
+        ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed"];
 
     public HubWithEdge()
     {
@@ -97,6 +97,36 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         using var device = await pair.ConnectAsync("narrow", new Hello(5));
         Assert.Equal(0x83, await device.PublishAsync("reading", new string('x', 20_000)));
         Assert.Equal(0, await device.PublishAsync("reading", "2"));
+    }
+
+    [Fact]
+    public async Task The_largest_will_that_a_session_at_the_hub_takes_is_published()
+    {
+        using var watcher = await pair.ConnectAsync("narrow", new Hello());
+        await watcher.SubscribeAsync("state", 1);
+        var hello = Hello.Lasting(5) with { Login = ("narrow", "narrow"), WillTopic = "state", WillQos = 1, IsWillRetained = true };
+        for (var (size, isAccepted) = (7500, false); !isAccepted; size -= 10)
+        {
+            using var device = await ConnectAsync(pair.Edge.Port, hello with { WillProperties = [0x03, .. Text(new string('x', size))] }, code: null);
+            isAccepted = device.ConnAck[1] == 0;
+        }
+
+        Assert.Equal("gone", await watcher.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_will_that_the_hub_has_refused_for_long_is_no_longer_published_again()
+    {
+        using var device = await pair.ConnectAsync("sealed", new Hello());
+        await using var nats = await pair.ConnectToHubAsync("sealed");
+        var streams = nats.CreateJetStreamContext();
+        var (log, sessions) = (await streams.GetStreamAsync("$MQTT_log_shop%2E1"), await streams.GetStreamAsync("$MQTT_sessions_shop%2E1"));
+        await log.UpdateAsync(log.Info.Config with { Sealed = true });
+        var subject = sessions.Info.Config.Subjects!.First()[..^1] + OwnStreamTests.SessionSubjectOf("plug");
+        var headers = Convert.ToBase64String("NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n"u8);
+        var will = $$"""{ "subject": "state", "headers": "{{headers}}", "payload": "", "taken_at": 1, "id": 1 }""";
+        await streams.PublishAsync(subject, $$"""{ "client_id": "plug", "will": {{will}} }""");
+        await Eventually.HoldsAsync(async () => (await sessions.GetAsync(new() { LastBySubj = subject })).Message.Data.Span.IndexOf("\"to_log\""u8) > 0);
     }
 
     [Theory, InlineData("small"), InlineData("capped")]

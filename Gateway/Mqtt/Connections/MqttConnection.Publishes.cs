@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
@@ -272,7 +271,7 @@ internal sealed partial class MqttConnection
 
     private void Hold(in PublishedMessage message, in PublishPacket packet, int place, long? id, bool retainsFirst, bool isMapped)
     {
-        var storedId = id is null ? [] : Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"mqtt:{id:x}"));
+        var storedId = id is null ? [] : MqttHeaders.OwnIdOf(id.Value);
         var headers = id is null || !HeaderBlock.Find(message.Headers, MqttHeaders.MessageId).IsEmpty
             ? message.Headers.ToArray()
             : HeaderBlock.Rewrite(message.Headers, HeaderBlock.Line(MqttHeaders.MessageId, storedId));

@@ -3,24 +3,36 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
 
-/// <summary>Publishes wills. No client is there to send one again, so the copies that find no room are handed back for the session to keep.</summary>
+/// <summary>Publishes wills. No client is there to send one again, so the copies that are not stored are handed back for the session to keep.</summary>
 internal sealed partial class AccountStores
 {
+    private const int LongestRepeatMilliseconds = 120_000;
+
     /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
     /// <param name="will">The will, or the copies that are owed of one.</param>
     /// <param name="epoch">The epoch in the stored session. The will is not retained if a later connection has fenced that.</param>
-    /// <returns>The will with the copies that are still owed; null for none.</returns>
-    public async Task<WillRecord?> PublishAsync(WillRecord will, long epoch)
+    /// <param name="isRepeated">Whether a server has taken it before, and has failed to say how far it came.</param>
+    /// <returns>The will with the copies that wait for room, or still taken if a store has failed; null if it is done with.</returns>
+    public async Task<WillRecord?> PublishAsync(WillRecord will, long epoch, bool isRepeated = false)
     {
         var retains = MqttHeaders.IsRetained(will.Headers);
-        if (will.Owed is { } owed && retains && await Retained.ReadSequenceAsync(will.Subject) != owed.Retained)
+        if (retains && (isRepeated || will.Owed is not null))
         {
-            return null;
+            // The device may be back under another client id. But an earlier try may also have stored this very will, and not its other copy.
+            var newer = await FindNewerValuesAsync(will);
+            if (newer.Exists(value => !value.AsSpan().SequenceEqual(will.Payload)))
+            {
+                return null;
+            }
+
+            will = newer.Count > 0 && will.Owed is { } owed ? will with { Owed = owed with { ToRetain = false } } : will;
         }
 
         var since = will.Owed?.Since ?? Sessions.Now;
@@ -54,15 +66,22 @@ internal sealed partial class AccountStores
             LogNeverFits(_logger, GoQuote.Quote(Encoding.UTF8.GetBytes(copies.Subject)), Account.Name);
         }
 
-        var waiting = refused.FindAll(static one => one is { CanWait: true, IsFinal: false });
+        var waiting = refused.FindAll(static one => !one.IsFinal);
         if (waiting.Count == 0 || refused.Exists(Retained.IsFenced))
         {
             return null;
         }
 
-        var current = retains ? await Retained.ReadSequenceAsync(copies.Subject) : 0;
+        // After a failure the whole try is repeated. If a store keeps failing, only its copy stays owed, so that subscribers are left in peace.
+        if (waiting.Exists(static one => !one.CanWait) && (will.Owed is not null || Sessions.Now - will.TakenAt < LongestRepeatMilliseconds))
+        {
+            return will with { IsTaken = will.Owed is null };
+        }
+
+        var current = retains ? (await Retained.FindAsync(copies.Subject))?.Sequence ?? 0 : 0;
         return will with
         {
+            IsTaken = false,
             Subject = copies.Subject,
             Headers = copies.Headers,
             Owed = new OwedCopies(waiting.Exists(Log.Stream.HasRefused), waiting.Exists(Retained.HasRefused), current, since),
@@ -72,13 +91,34 @@ internal sealed partial class AccountStores
     private static PublishedMessage MessageOf(WillRecord will) =>
         new() { Subject = Encoding.UTF8.GetBytes(will.Subject), Headers = will.Headers, Payload = will.Payload };
 
+    /// <summary>The values that were retained since the first try, under any subject that the will may have. An empty one stands for none.</summary>
+    private async Task<List<byte[]>> FindNewerValuesAsync(WillRecord will)
+    {
+        if (will.Owed is { } owed)
+        {
+            var current = await Retained.FindAsync(will.Subject);
+            return (current?.Sequence ?? 0) == owed.Retained ? [] : [current?.Payload ?? []];
+        }
+
+        var subjects = Account.Router.Tree.FindDestinations(Encoding.UTF8.GetBytes(will.Subject)).Where(static one => MayStore(one.Subject));
+        var values = await Task.WhenAll(subjects.Select(one => Retained.FindAsync(Encoding.UTF8.GetString(one.Subject)).AsTask()));
+        return [.. values.OfType<StoredMessage>().Where(value => value.Timestamp / 1_000_000 > will.TakenAt).Select(static value => value.Payload)];
+    }
+
     private void Send(WillRecord will, WillCopies copies, bool retains, long epoch)
     {
         var message = MessageOf(will);
+        var id = will.Id == 0 ? [] : MqttHeaders.OwnIdOf(will.Id);
         if (will.Owed is null)
         {
+            if (id.Length > 0 && MqttHeaders.ReadQos(will.Headers) == 2)
+            {
+                // Inboxes and the streams of users know a repetition only by this header.
+                message = message with { Headers = HeaderBlock.Rewrite(will.Headers, HeaderBlock.Line(MqttHeaders.MessageId, id)) };
+            }
+
             var dispatcher = Account.Router.CreateDispatcher(isOfClient: true);
-            Publish(dispatcher, message, retains, fence: RetainedMessages.FenceOf(epoch), will: copies);
+            Publish(dispatcher, message, retains, id, RetainedMessages.FenceOf(epoch), copies);
             dispatcher.Flush();
         }
 
@@ -90,7 +130,7 @@ internal sealed partial class AccountStores
 
         if (will.Owed is { ToLog: true })
         {
-            AddToLog(copies.Sender, message.Subject, message, id: []);
+            AddToLog(copies.Sender, message.Subject, message, id);
         }
 
         SendTouched(copies.Sender);

@@ -232,15 +232,14 @@ internal sealed partial class Session : IDisposable
         return _sending;
     }
 
-    /// <summary>
-    /// Saves the session as one whose client is away, and returns it with its will. A will that is due at once is left out of what is saved, and the caller
-    /// publishes it.
-    /// </summary>
+    /// <summary>Saves the session as one whose client is away, and returns it. A will that is due at once is taken, and the caller publishes it.</summary>
     public async Task<SessionRecord> LeaveAsync()
     {
         lock (_gate)
         {
-            (_record, _hasLeft) = (Snapshot(mayBeChanges: false).Leave(_stores.Sessions.Now), true);
+            var now = _stores.Sessions.Now;
+            var left = Snapshot(mayBeChanges: false).Leave(now);
+            (_record, _hasLeft) = (left.WillDue <= now ? left with { Will = left.Will!.Take(now) } : left, true);
         }
 
         await SaveAsync();
@@ -276,7 +275,7 @@ internal sealed partial class Session : IDisposable
         lock (_gate)
         {
             (_isSaveDue, filterBytes) = (false, _filterBytes);
-            record = !_hasLeft ? Snapshot(_writer.HasList) : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
+            record = _hasLeft ? _record : Snapshot(_writer.HasList);
         }
 
         var version = await _writer.TryWriteAsync(Version, record, grows: filterBytes > _savedFilterBytes && record.Subscriptions.Length > 0)

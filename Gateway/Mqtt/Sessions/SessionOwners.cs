@@ -107,7 +107,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
         for (var tries = 0; tries < MaxTries; tries++)
         {
-            var stored = await stores.Sessions.ReadAsync(key);
+            var stored = await AwaitWillAsync(await stores.Sessions.ReadAsync(key));
             if (stored.Record?.Server is { } other && other != server && await AskToReleaseAsync(other, key))
             {
                 stored = await stores.Sessions.ReadAsync(key);
@@ -128,10 +128,10 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             };
             if (await stores.Sessions.TryWriteAsync(key, stored.Version, record) is { } version)
             {
-                if (earlier?.Will is { } will && (!isPresent || earlier.WillDue <= now))
+                if (earlier?.Will is { } will && (!isPresent || will.IsTaken || earlier.WillDue <= now))
                 {
                     // Copies that find no room are not kept, since the client is back.
-                    await stores.PublishAsync(will, record.Epoch);
+                    await stores.PublishAsync(will, record.Epoch, isRepeated: will.IsTaken);
                 }
 
                 return (new StoredSession(key, version, record), isPresent);
@@ -152,7 +152,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         }
     }
 
-    /// <summary>Saves the session of a connection that has ended. Only the server that could do so sees to the will, which thus comes once.</summary>
+    /// <summary>Saves the session of a connection that has ended. Only the server that could do so sees to the will.</summary>
     /// <param name="session">The session.</param>
     /// <param name="isSettled">Whether the store has answered all retained messages of the connection, so that the next one needs no fence.</param>
     /// <param name="onFailed">Is told if a delayed will could not be published, which the sweeper then does.</param>
@@ -164,38 +164,28 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         }
 
         var record = await session.LeaveAsync();
-        if (record.WillDue - record.Left is not { } delay)
+        if (record.Will is { IsTaken: true } will)
         {
-            return;
-        }
+            var owed = await stores.PublishAsync(will, record.Epoch);
 
-        if (delay <= 0)
-        {
-            if (await stores.PublishAsync(record.Will!, record.Epoch) is { } owed)
-            {
-                await stores.Sessions.TryKeepWillAsync(session.Key, session.Version, record with { Will = owed });
-            }
-            else if (isSettled && record.Epoch != 0)
-            {
-                // Otherwise each broken connection would leave a fence in the stream for a day.
-                session.EndEpoch();
-                await session.SaveAsync();
-            }
+            // With its epoch, each broken connection would leave a fence in the stream for a day.
+            var epoch = isSettled && owed is null ? 0 : record.Epoch;
+            await stores.Sessions.TryWriteAsync(session.Key, session.Version, record with { Will = owed, Epoch = epoch });
         }
-        else if (delay <= LongestTimerMilliseconds)
+        else if (record.WillDue - record.Left is <= LongestTimerMilliseconds and long delay)
         {
             _ = PublishLaterAsync(new StoredSession(session.Key, session.Version, record), TimeSpan.FromMilliseconds(delay), onFailed);
         }
     }
 
-    /// <summary>Takes the will out of one version of a session and publishes it, unless the session has changed meanwhile.</summary>
+    /// <summary>Takes the will of one version of a session and publishes it, unless the session has changed meanwhile.</summary>
     /// <returns>False if copies of it are still owed.</returns>
     public async Task<bool> PublishWillAsync(StoredSession session) => !(await AbandonAsync(session, session.Record!, session.Record!.Will)).IsOwed;
 
     /// <summary>Replaces one version of a session by a record whose client is away, and fences its last connection; false if the session has changed.</summary>
     /// <param name="session">The version to replace.</param>
     /// <param name="record">The new record.</param>
-    /// <param name="will">Its will if that is due, which is then taken out and published.</param>
+    /// <param name="will">Its will if that is due, which is then taken and published.</param>
     public async Task<bool> TryAbandonAsync(StoredSession session, SessionRecord record, WillRecord? will) =>
         (await AbandonAsync(session, record, will)).IsReplaced;
 
@@ -225,20 +215,23 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     {
         // A retained will gets an epoch of its own, since that of the connection is fenced here.
         var needsEpoch = will is { Owed: null } && MqttHeaders.IsRetained(will.Headers);
-        var next = will is null ? record : record with { Will = null, Epoch = needsEpoch ? stores.NewEpoch() : record.Epoch };
+        var next = will is null ? record : record with { Will = will.Take(stores.Sessions.Now), Epoch = needsEpoch ? stores.NewEpoch() : record.Epoch };
         if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, next) is not { } version)
         {
             return (false, false);
         }
 
-        // The stream takes the fence and the will in this order. The will is in no record any more, so it must not wait for a fence that fails.
+        // The stream takes the fence and the will in this order. Subscribers need not wait for a fence that fails.
         var fencing = stores.Retained.FenceAsync(record);
-        var keeping = PublishOrKeepAsync();
-        await Task.WhenAll(fencing, keeping);
-        return (true, await keeping);
+        var owing = will is null ? Task.FromResult(false) : PublishAsync(will.IsTaken);
+        await Task.WhenAll(fencing, owing);
+        return (true, await owing);
 
-        async Task<bool> PublishOrKeepAsync() => will is not null && await stores.PublishAsync(will, next.Epoch) is { } owed
-            && await stores.Sessions.TryKeepWillAsync(session.Key, version, next with { Will = owed });
+        async Task<bool> PublishAsync(bool isRepeated)
+        {
+            var owed = await stores.PublishAsync(next.Will!, next.Epoch, isRepeated);
+            return await stores.Sessions.TryWriteAsync(session.Key, version, next with { Will = owed }) is not null && owed is not null;
+        }
     }
 
     private async Task PublishLaterAsync(StoredSession session, TimeSpan delay, Action<Exception> onFailed)
@@ -252,6 +245,19 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         {
             onFailed(exception);
         }
+    }
+
+    /// <summary>Gives a server that has taken a will some time to store it, so that it comes once and before the client's next messages.</summary>
+    private async Task<StoredSession> AwaitWillAsync(StoredSession session)
+    {
+        var (begun, pauses) = (stores.Time.GetTimestamp(), CallTimes.Of(stores.Time).CallPauses());
+        while (session.Record is { Will.IsTaken: true } && stores.Time.GetElapsedTime(begun) < ReleaseTimeout)
+        {
+            await Task.Delay(pauses.Next(), stores.Time);
+            session = await stores.Sessions.ReadAsync(session.Key);
+        }
+
+        return session;
     }
 
     /// <summary>Waits until another server has let go of a session, or the time is up. False if that server is gone.</summary>

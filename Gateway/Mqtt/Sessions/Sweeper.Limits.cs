@@ -26,7 +26,8 @@ internal sealed partial class Sweeper
             return false;
         }
 
-        if (stored.Version != entry.Session.Version)
+        // A new version would keep the server that has taken a will from noting that it is stored.
+        if (stored.Version != entry.Session.Version || stored.Record.Will is { IsTaken: true })
         {
             return false;
         }

@@ -20,6 +20,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Sweeps in a row in which a server must be out of reach. A route that is made again takes less.</summary>
     private const int LostSweeps = 3;
 
+    /// <summary>Sweeps for which a will is left to the server that has taken it. That waits for the stores for less time.</summary>
+    private const int TakenSweeps = 8;
+
     /// <summary>Subjects that one request purges, while an old message keeps the log from being cut at its beginning.</summary>
     private const int PurgesAtOnce = 256;
 
@@ -153,6 +156,13 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                     work.Add(() => EndLostAsync(entry));
                 }
             }
+            else if (entry.Session.Record is { Will.IsTaken: true })
+            {
+                if (++entry.LostCount >= TakenSweeps)
+                {
+                    work.Add(() => PublishWillAsync(entry));
+                }
+            }
             else if (entry.Session.Record is { Will.Owed: { } owed } record)
             {
                 if (owed.Since + (1000L * Math.Min(longest ?? LongestOwedSeconds, LongestOwedSeconds)) <= now)
@@ -171,7 +181,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             }
             else if (entry.Session.Record?.WillDue <= now)
             {
-                work.Add(() => owners.PublishWillAsync(entry.Session));
+                work.Add(() => PublishWillAsync(entry));
             }
             else if (entry.End <= now)
             {
@@ -218,6 +228,15 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
 
         return reachable;
+    }
+
+    /// <summary>Another server may have published the will, and the session may have expired before a sweep saw that.</summary>
+    private async Task PublishWillAsync(Entry entry)
+    {
+        if (!await owners.TryAbandonAsync(entry.Session, entry.Session.Record!, entry.Session.Record!.Will))
+        {
+            await ExpireAsync(entry);
+        }
     }
 
     private async Task DropWillAsync(StoredSession session)

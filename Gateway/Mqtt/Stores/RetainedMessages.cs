@@ -163,8 +163,8 @@ internal sealed partial class RetainedMessages
         _dispatching.AddOrUpdate(sender ?? _stream.Server, this);
     }
 
-    /// <summary>The sequence of a subject's message; 0 if it has none.</summary>
-    public async Task<ulong> ReadSequenceAsync(string subject) => (await _stream.ReadAsync(new MessageQuery(Subject: Prefix + subject)))?.Sequence ?? 0;
+    /// <summary>The message of a subject; null if it has none.</summary>
+    public ValueTask<StoredMessage?> FindAsync(string subject) => _stream.ReadAsync(new MessageQuery(Subject: Prefix + subject));
 
     /// <summary>Reads a page of the matching messages, also empty ones, with the sequence after which the next page begins; null after the last.</summary>
     public async Task<(StoredMessage[] Messages, ulong? Next)> ReadAsync(string[] patterns, ulong after)

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Stores;
 
@@ -25,16 +26,16 @@ internal sealed record SessionRecord
     /// <summary>Whether a sweeper has ended the last connection for <c>max_waiting</c>. The server that has it tells its client so.</summary>
     public bool WasOverLimit { get; init; }
 
-    /// <summary>The will, until it is published or withdrawn.</summary>
+    /// <summary>The will, until it is stored or withdrawn.</summary>
     [JsonIgnore]
     public WillRecord? Will { get; init; }
 
     /// <summary>The stored form of a <see cref="Will"/> that has not been published.</summary>
     [JsonPropertyName("will")]
-    public WillRecord? UnpublishedWill { get => Will is { Owed: null } ? Will : null; init => Will = value ?? Will; }
+    public WillRecord? UnpublishedWill { get => Will is { Owed: null, IsTaken: false } ? Will : null; init => Will = value ?? Will; }
 
-    /// <summary>The stored form of one whose copies are owed. Release 0.4.0 passes it over, and would publish it again if it had the other name.</summary>
-    public WillRecord? OwedWill { get => Will is { Owed: not null } ? Will : null; init => Will = value ?? Will; }
+    /// <summary>The stored form of one that is taken or owed. Release 0.4.0 passes it over, and would publish it again if it had the other name.</summary>
+    public WillRecord? OwedWill { get => UnpublishedWill is null ? Will : null; init => Will = value ?? Will; }
 
     public SubscriptionRecord[] Subscriptions { get; init => field = value ?? []; } = [];
 
@@ -79,9 +80,9 @@ internal sealed record SessionRecord
     /// <summary>Set if this is the record of a shared subscription, whose filter is then the <see cref="ClientId"/>.</summary>
     public ShareRecord? Share { get; init; }
 
-    /// <summary>When the will of a client that is away is published; null if there is none, or the client is connected.</summary>
+    /// <summary>When the will of a client that is away is published; null if there is none, a server has taken it, or the client is connected.</summary>
     [JsonIgnore]
-    public long? WillDue => Server is null && Will is not null ? Left + (1000L * Math.Min(Will.Delay, Expiry)) : null;
+    public long? WillDue => Server is null && Will is { IsTaken: false } ? Left + (1000L * Math.Min(Will.Delay, Expiry)) : null;
 
     /// <summary>When the session ends; null while the client is connected, and for one that never does.</summary>
     [JsonIgnore]
@@ -193,8 +194,20 @@ internal readonly record struct AttemptRecord(long Id, uint Checksum);
 /// <param name="Delay">Seconds for which the client may come back before it is published.</param>
 internal sealed record WillRecord(string Subject, byte[] Headers, byte[] Payload, uint Delay)
 {
-    /// <summary>Set once it has been published, while a store lacks the room for it.</summary>
+    /// <summary>Set once it has been published, while a store has not taken its copy.</summary>
     public OwedCopies? Owed { get; init; }
+
+    /// <summary>Whether a server is publishing it. If that server fails, a sweeper takes it again.</summary>
+    public bool IsTaken { get; init; }
+
+    /// <summary>When a server first took it; 0 until then.</summary>
+    public long TakenAt { get; init; }
+
+    /// <summary>A random number by which the log recognises a repetition; 0 until it is taken.</summary>
+    public long Id { get; init; }
+
+    public WillRecord Take(long now) =>
+        Id == 0 ? this with { IsTaken = true, TakenAt = now, Id = Chance.Random.NextInt64(1, long.MaxValue) } : this with { IsTaken = true };
 }
 
 /// <summary>The copies of a will that are yet to be stored.</summary>

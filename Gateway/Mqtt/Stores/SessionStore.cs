@@ -32,6 +32,9 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <summary>Room for the headers of a record.</summary>
     private const int HeaderRoomBytes = 128;
 
+    /// <summary>Room for all that a record gains while its will is taken or owed.</summary>
+    private const int WillRoomBytes = 192;
+
     /// <summary>Room for a <see cref="DeliveryRecord"/> with all its options. A usual one takes half of it.</summary>
     private const int DeliveryBytes = 128;
 
@@ -109,9 +112,10 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record, int listBytes = 0, bool grows = false)
     {
         var payload = JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord);
-        if (listBytes > 0 && payload.Length + listBytes + HeaderRoomBytes > stream.MaxMessageBytes)
+        var laterBytes = listBytes + (record is { Server: not null, Will: not null } ? WillRoomBytes : 0);
+        if (laterBytes > 0 && payload.Length + laterBytes + HeaderRoomBytes > stream.MaxMessageBytes)
         {
-            throw new MqttException(ReasonCode.QuotaExceeded, "the session is larger than max_payload");
+            throw new MqttException(ReasonCode.QuotaExceeded, "the session is larger than max_payload") { LacksRoom = listBytes == 0 };
         }
 
         var life = record is { Will: null, End: { } end }
@@ -119,13 +123,6 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
             : "";
         return stream.WriteAsync(Encoding.ASCII.GetBytes(Prefix + key), HeadersOf(version, grows, life), payload);
     }
-
-    /// <summary>
-    /// Puts a will that has found no room back into a version of its session; false if another has replaced that. Without its will the record may have
-    /// expired while the stores were slow, and then only the will is kept.
-    /// </summary>
-    public async Task<bool> TryKeepWillAsync(string key, ulong version, SessionRecord record) =>
-        (await TryWriteAsync(key, version, record) ?? await TryWriteAsync(key, version: 0, (record with { Expiry = 0 }).Leave(Now))) is not null;
 
     /// <summary>Stores the subscriptions of a record in one of the session's places; null if the version is not current.</summary>
     public async Task<(ulong Sequence, int Bytes)?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record, bool grows)

@@ -60,13 +60,15 @@ internal static class MqttHeaders
 
     public static ReadOnlySpan<byte> MessageId => "Nats-Msg-Id"u8;
 
-    /// <summary>The beginning of the ids by which streams recognise a repeated message of QoS 2.</summary>
+    /// <summary>The beginning of the ids by which streams recognise a repeated will or message of QoS 2.</summary>
     public static ReadOnlySpan<byte> OwnIdPrefix => "mqtt:"u8;
 
     public static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
     /// <summary>The name of a header, from the beginning of its line.</summary>
     public static byte[] NameOf(string start) => Encoding.ASCII.GetBytes(start[..^1]);
+
+    public static byte[] OwnIdOf(long number) => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"mqtt:{number:x}"));
 
     public static string QosLine(int qos) => string.Create(CultureInfo.InvariantCulture, $"{MqttQosHeader.Start}{qos}\r\n");
 

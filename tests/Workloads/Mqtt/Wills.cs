@@ -4,7 +4,7 @@ using Bayou.Workloads.Ledgers;
 namespace Bayou.Workloads.Mqtt;
 
 /// <summary>
-/// Gives each connection a will of its own. A will comes once at most. While nothing fails, it comes if its connection breaks, and not after a goodbye.
+/// Gives each connection a will of its own. While nothing fails, it comes once if its connection breaks, and not after a goodbye.
 /// </summary>
 public sealed class Wills(Fleet fleet)
 {
@@ -44,7 +44,7 @@ public sealed class Wills(Fleet fleet)
     public void OnSeen(Post post)
     {
         fleet.Ledger.Count("mqtt: wills");
-        if (!_seen.TryAdd(post, World.Now))
+        if (!_seen.TryAdd(post, World.Now) && fleet.WasSteady(post.Site, _seen[post], World.Now))
         {
             Report("comes twice", post.Message);
         }

@@ -10,7 +10,6 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -65,25 +64,6 @@ public sealed class HubStreamTests : IDisposable
     {
         Answer(Prefix + ">", _ => Encoding.UTF8.GetString(new PubAck("LOG", "hub").Refuse(PubAck.ErrorOf(Refusals.Read(refusal)))));
         Assert.True((await Assert.ThrowsAsync<MqttException>(() => _stream.WriteAsync("a"u8.ToArray(), [], []))).LacksRoom);
-    }
-
-    [Fact]
-    public async Task WillWhoseSessionHasExpiredMeanwhile_IsKeptWithoutTheSession()
-    {
-        var writes = new List<JsonNode>();
-        Answer(Prefix + ">", request =>
-        {
-            writes.Add(JsonNode.Parse(request)!);
-            return writes.Count > 1
-                ? """{ "stream": "LOG", "seq": 8 }"""
-                : Encoding.UTF8.GetString(new PubAck("LOG", "hub").Refuse(ApiErrors.StreamWrongLastSequence(0)));
-        });
-        var will = new WillRecord("state", Headers: [], Payload: [], Delay: 0);
-        var record = new SessionRecord { ClientId = "a", Expiry = 1, Will = will, Subscriptions = [new() { Filter = "command" }] };
-
-        Assert.True(await new SessionStore(_stream, _stream, _stream, _time, NullLogger.Instance).TryKeepWillAsync("key", version: 7, record));
-        Assert.NotNull(writes[1]["will"]);
-        Assert.DoesNotContain("command", writes[1].ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
