@@ -121,7 +121,7 @@ public sealed partial class ClusterAdministration(
             try
             {
                 await host.Metadata.MoveAsync(change.Moves);
-                result = await host.Metadata.ChangeSiloAsync(command);
+                result = await ProposeAsync(command);
 
                 // Wait until the change is applied here, so that the next request to this silo sees it.
                 await host.Metadata.PassBarrierAsync();
@@ -142,6 +142,20 @@ public sealed partial class ClusterAdministration(
             ? new AdminResult { Outcome = AdminOutcome.Refused, Message = error }
             : new AdminResult { Outcome = AdminOutcome.Done, Message = change.Message, Moves = moves, Warnings = change.Warnings };
     });
+
+    /// <summary>A drain changes the leader of the metadata, which the next command may meet. To drain or admit a server twice does no harm.</summary>
+    private async Task<MetadataResult> ProposeAsync(MetadataCommand command)
+    {
+        try
+        {
+            return await host.Metadata.ChangeSiloAsync(command);
+        }
+        catch (ReplicaUnavailableException exception)
+            when (exception.Reason == ReplicaUnavailability.Unknown && command is { DrainSilo: not null } or { AdmitSilo: not null })
+        {
+            return await host.Metadata.ChangeSiloAsync(command);
+        }
+    }
 
     private static AdminResult NotFound(string node, ClusterView known)
     {

@@ -11,7 +11,7 @@ namespace Bayou.Silo.Administration;
 /// <param name="time">Measures the timeout.</param>
 internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout, TimeProvider time) : IDisposable
 {
-    private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(15);
 
     /// <inheritdoc cref="IAdminConnection.Address"/>
     public string Address => connection.Address;

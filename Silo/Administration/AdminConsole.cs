@@ -141,9 +141,9 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     }
 
     /// <summary>Runs an action, or its dry run if the command line asks for that, and prints the answer.</summary>
-    public Task<int> ActAsync<TBody>(ParseResult parse, Operation<TBody> action, TBody body, CancellationToken cancellation)
+    public Task<int> ActAsync<TBody>(ParseResult parse, Operation<TBody> action, TBody body, CancellationToken cancellation, TimeSpan? timeout = null)
         where TBody : ActionBody =>
-        PrintAsync(parse, client => client.AskAsync(action, body with { DryRun = parse.GetValue(DryRun) }, cancellation), AdminTables.Action);
+        PrintAsync(parse, client => client.AskAsync(action, body with { DryRun = parse.GetValue(DryRun) }, cancellation), AdminTables.Action, timeout);
 
     /// <summary>
     /// Like the other overload, for a page that lists channels. If a name without wildcards matches nothing, reports that there is no

@@ -115,7 +115,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     private async Task<int> ActAsync(
         ParseResult parse, Operation<ActionRequest> action, string? node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
-        var exitCode = await console.ActAsync(parse, action, new ActionRequest { NodeId = node }, cancellation);
+        var exitCode = await console.ActAsync(parse, action, new ActionRequest { NodeId = node }, cancellation, AnswerTimeoutOf(parse));
         return exitCode != AdminExitCode.Done || parse.GetValue(console.DryRun) || parse.GetValue(_noWait)
             ? exitCode
             : await WaitAsync(parse, node ?? "", isRemoval: false, isDone, cancellation);
@@ -132,7 +132,7 @@ internal sealed class ClusterCommand(AdminConsole console)
 
         if (parse.GetValue(console.DryRun) || parse.GetValue(_noWait))
         {
-            return await console.ActAsync(parse, Operations.RemoveNode, request, cancellation);
+            return await console.ActAsync(parse, Operations.RemoveNode, request, cancellation, AnswerTimeoutOf(parse));
         }
 
         ulong? number = null;
@@ -144,11 +144,18 @@ internal sealed class ClusterCommand(AdminConsole console)
                 number = before.IsSuccess ? AdminWait.NumberOf(before.Content, node) : null;
                 return await client.AskAsync(Operations.RemoveNode, request, cancellation);
             },
-            AdminTables.Action);
+            AdminTables.Action,
+            AnswerTimeoutOf(parse));
         return exitCode != AdminExitCode.Done
             ? exitCode
             : await WaitAsync(parse, node, isRemoval: true, (cluster, name) => AdminWait.IsRemoved(cluster, name, number), cancellation);
     }
+
+    /// <summary>The option of these commands hides that of all others, so it is also the only way to wait longer for a busy server's answer.</summary>
+    private TimeSpan? AnswerTimeoutOf(ParseResult parse) =>
+        parse.GetResult(_timeout) is { Implicit: false } && parse.GetValue(_timeout) > AdminClient.UsualTimeout.TotalSeconds
+            ? TimeSpan.FromSeconds(Math.Min(parse.GetValue(_timeout), TimeSpan.SecondsPerDay))
+            : null;
 
     /// <summary>Polls until the action is done. A removed server stops, and so no longer answers.</summary>
     private async Task<int> WaitAsync(ParseResult parse, string node, bool isRemoval, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)

@@ -99,8 +99,8 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
 
         // A drain does not wait for what no other server can lead.
         var only = cluster[(await InspectAsync(other)).Leader];
-        Assert.Contains("only replica there stays", await only.Process.AdministerAsync("cluster drain " + only.Name), StringComparison.Ordinal);
-        await only.Process.AdministerAsync("cluster add " + only.Name);
+        Assert.Contains("only replica there stays", await only.Process.AdministerAsync($"cluster drain {only.Name} --timeout 100"), StringComparison.Ordinal);
+        await only.Process.AdministerAsync($"cluster add {only.Name} --timeout 100");
         using var deleted = await StreamApi.AskAsync(other, "STREAM.DELETE." + _stream, request: null);
     }
 

@@ -101,16 +101,18 @@ public sealed class AdminCommandTests
     public async Task ServerThatDoesNotAnswer_EndsWith3(string line) => Assert.Equal(AdminExitCode.Unavailable, (await RunAsync(line)).ExitCode);
 
     [Theory]
-    [InlineData("http", "No answer within 600 seconds.\n")]
-    [InlineData("nats", "No answer within 600 seconds. If it is a nats-server")]
-    public async Task ServerThatStaysSilent_IsReportedWithTheTimeWaited(string scheme, string expected)
+    [InlineData("stream list", "http", "No answer within 600 seconds.\n")]
+    [InlineData("cluster drain a", "http", "No answer within 600 seconds.\n")]
+    [InlineData("cluster remove a --yes", "http", "No answer within 600 seconds.\n")]
+    [InlineData("stream list", "nats", "No answer within 600 seconds. If it is a nats-server")]
+    public async Task ServerThatStaysSilent_IsReportedWithTheTimeWaited(string line, string scheme, string expected)
     {
         using var silent = new TcpListener(IPAddress.Loopback, port: 0);
         silent.Start();
         using var output = new StringWriter { NewLine = "\n" };
         var (time, server) = (new FakeTimeProvider(), $"{scheme}://{silent.LocalEndpoint}");
         var running = AdminCommand.RunAsync(
-            ["stream", "list", "--server", server, "--timeout", "600"], output, output, CommandEnvironment.OfProcess() with { Time = time });
+            [.. line.Split(' '), "--server", server, "--timeout", "600"], output, output, CommandEnvironment.OfProcess() with { Time = time });
         using var accepted = await silent.AcceptSocketAsync(TestContext.Current.CancellationToken);
 
         time.Advance(TimeSpan.FromSeconds(600));
