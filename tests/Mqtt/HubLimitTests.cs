@@ -114,18 +114,18 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         Assert.Equal("gone", await watcher.TakeAsync());
     }
 
-    [Fact]
-    public async Task A_will_that_the_hub_has_refused_for_long_is_no_longer_published_again()
+    [Fact, Trait("Stage", "long")]
+    public async Task A_will_that_the_hub_keeps_refusing_is_repeated_until_only_its_copy_is_owed()
     {
-        using var device = await pair.ConnectAsync("sealed", new Hello());
+        using var watcher = await pair.ConnectAsync("sealed", new Hello());
+        await watcher.SubscribeAsync("state");
         await using var nats = await pair.ConnectToHubAsync("sealed");
         var streams = nats.CreateJetStreamContext();
         var (log, sessions) = (await streams.GetStreamAsync("$MQTT_log_shop%2E1"), await streams.GetStreamAsync("$MQTT_sessions_shop%2E1"));
         await log.UpdateAsync(log.Info.Config with { Sealed = true });
         var subject = sessions.Info.Config.Subjects!.First()[..^1] + OwnStreamTests.SessionSubjectOf("plug");
-        var headers = Convert.ToBase64String("NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n"u8);
-        var will = $$"""{ "subject": "state", "headers": "{{headers}}", "payload": "", "taken_at": 1, "id": 1 }""";
-        await streams.PublishAsync(subject, $$"""{ "client_id": "plug", "will": {{will}} }""");
+        (await pair.ConnectAsync("sealed", new Hello { Id = "plug", WillTopic = "state", WillQos = 1 })).Dispose();
+        Assert.Equal(("gone", "gone", "gone"), (await watcher.TakeAsync(), await watcher.TakeAsync(), await watcher.TakeAsync()));
         await Eventually.HoldsAsync(async () => (await sessions.GetAsync(new() { LastBySubj = subject })).Message.Data.Span.IndexOf("\"to_log\""u8) > 0);
     }
 
