@@ -297,9 +297,10 @@ public sealed class SubjectIndex
     internal Place Find(ReadOnlySpan<byte> subject)
     {
         if (_recent.Branch < Branches.Count && Branches[_recent.Branch].Content is var near && _recent.Page < near.Count
-            && near[_recent.Page].Content.HasAt(_recent.Entry, subject))
+            && near[_recent.Page].Content.FindAt(_recent.Entry < 0 ? ~_recent.Entry : _recent.Entry, subject) is { } entry)
         {
-            return _recent;
+            // A new value of a key first removes the old one, so its subject is often missing just where it was.
+            return new Place(_recent.Branch, _recent.Page, entry);
         }
 
         var branch = Branches.Find(subject);

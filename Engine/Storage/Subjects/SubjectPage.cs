@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 
 namespace Bayou.Storage.Subjects;
 
@@ -66,9 +67,21 @@ internal sealed class SubjectPage
         return ~low;
     }
 
-    /// <summary>Whether the entry at an index is this subject. The index may be out of range.</summary>
-    public bool HasAt(int index, ReadOnlySpan<byte> subject) =>
-        (uint)index < (uint)Count && subject.StartsWith(Prefix) && RestAt(Starts[index]).SequenceEqual(subject[_prefixLength..]);
+    /// <summary>
+    /// As <see cref="Find"/>, if the subject is at an index, or is missing between that entry and the one before; otherwise null. The index may be out of
+    /// range. A subject before the first entry or behind the last may belong to another page.
+    /// </summary>
+    public int? FindAt(int index, ReadOnlySpan<byte> subject)
+    {
+        if ((uint)index >= (uint)Count || !subject.StartsWith(Prefix))
+        {
+            return null;
+        }
+
+        var rest = subject[_prefixLength..];
+        var order = RestAt(Starts[index]).SequenceCompareTo(rest);
+        return order == 0 ? index : order > 0 && index > 0 && RestAt(Starts[index - 1]).SequenceCompareTo(rest) < 0 ? ~index : null;
+    }
 
     /// <summary>Writes a subject to a buffer, which grows if it must.</summary>
     public ReadOnlySpan<byte> CopySubject(int index, ref byte[] buffer)
@@ -190,7 +203,13 @@ internal sealed class SubjectPage
         Reserve(change);
         _bytes.AsSpan((start + length).._used).CopyTo(_bytes.AsSpan(start + newLength));
         _used += change;
-        foreach (ref var next in Starts[(index + 1)..])
+        var later = Starts[(index + 1)..];
+        for (; later.Length >= Vector128<int>.Count; later = later[Vector128<int>.Count..])
+        {
+            (Vector128.Create<int>(later) + Vector128.Create(change)).CopyTo(later);
+        }
+
+        foreach (ref var next in later)
         {
             next += change;
         }
