@@ -10,7 +10,10 @@ namespace Bayou.MqttTests;
 public sealed class HubWithEdge : IAsyncDisposable
 {
     private static readonly string[] Names =
-        ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed"];
+    [
+        "sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed", "expiring",
+        "replaced", "refused", "retrying", "silent",
+    ];
 
     public HubWithEdge()
     {
@@ -22,6 +25,7 @@ public sealed class HubWithEdge : IAsyncDisposable
                 "full" => "jetstream { max_file: 200KB }",
                 "small" or "stale" or "greedy" => "jetstream { max_file: 50KB }",
                 "narrow" => "jetstream: enabled, limits { max_payload: 10000 }",
+                "expiring" or "replaced" or "refused" or "retrying" or "silent" => "jetstream: enabled, mappings { \"as-server.>\": \">\" }",
                 _ => "jetstream: enabled",
             }),
         };
@@ -112,6 +116,19 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         }
 
         Assert.Equal("gone", await watcher.TakeAsync());
+    }
+
+    [Fact]
+    public async Task A_connect_whose_will_is_too_large_does_not_publish_the_one_before()
+    {
+        using var watcher = await pair.ConnectAsync("narrow", new Hello());
+        await watcher.SubscribeAsync("delayed", 1);
+        var hello = Hello.Lasting(5) with { Login = ("narrow", "narrow"), WillTopic = "delayed", WillQos = 1, WillProperties = [0x18, .. Four(3600)] };
+        (await pair.ConnectAsync("narrow", hello)).Dispose();
+        using var refused = await ConnectAsync(pair.Edge.Port, hello with { IsClean = true, WillProperties = [0x03, .. Text(new string('x', 7500))] }, 0x97);
+        using var publisher = await pair.ConnectAsync("narrow", new Hello());
+        await publisher.PublishAsync("delayed", "last");
+        Assert.Equal("last", await watcher.TakeAsync());
     }
 
     [Fact, Trait("Stage", "long")]

@@ -23,6 +23,9 @@ internal sealed partial class MqttConnection
     /// <summary>The key of the session, once this connection has asked for it.</summary>
     private string? _key;
 
+    /// <summary>The record that this connection has written, until its session takes that over.</summary>
+    private StoredSession? _claimed;
+
     /// <summary>Whether the client speaks some version of MQTT, and so understands a CONNACK.</summary>
     private bool _isAnswerable;
 
@@ -95,6 +98,7 @@ internal sealed partial class MqttConnection
         fresh = fresh with { Epoch = account.Stores.NewEpoch(), Denied = denied };
         (_fence, Sender.Refusals) = (RetainedMessages.FenceOf(fresh.Epoch), _refusals);
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
+        _claimed = stored;
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
 
         // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.
@@ -115,6 +119,7 @@ internal sealed partial class MqttConnection
             MaxWaiting = Options.Mqtt.MaxWaiting,
             WithheldDropped = CountWithheldDropped,
         };
+        _claimed = null;
         Resubscribe(stored.Record, end);
         if (hasShares)
         {

@@ -177,6 +177,11 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
             {
                 await EndSessionAsync(session, reason);
             }
+            else if (_claimed is { Record.Will: not null } claimed)
+            {
+                // Only a connection that was accepted has a will.
+                await _account!.Owners.TryAbandonAsync(claimed, claimed.Record.Leave(_account.Stores.Sessions.Now) with { Will = null }, will: null);
+            }
         }
         catch (Exception exception)
         {
@@ -367,6 +372,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);
         await session.StopAsync();
         await LeaveSharesAsync(session);
+        session.Disconnect(keepsWill: _isAccepted, expiry: null);
         lock (client.RightsGate)
         {
             if (CheckWill(session) is { } denied)

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -86,6 +87,23 @@ internal sealed partial class AccountStores
             Headers = copies.Headers,
             Owed = new OwedCopies(waiting.Exists(Log.Stream.HasRefused), waiting.Exists(Retained.HasRefused), current, since),
         };
+    }
+
+    /// <summary>Publishes the will of a client that is back. Throws if a store has failed and another try is worth a refusal of that client.</summary>
+    /// <returns>False if copies are given up, since a stream that stays full, broken or silent would otherwise lock the client out.</returns>
+    public async Task<bool> TryPublishLastAsync(WillRecord will, long epoch, bool isRepeated)
+    {
+        try
+        {
+            var owed = await PublishAsync(will, epoch, isRepeated);
+            return owed is { IsTaken: true }
+                ? throw new MqttException(ReasonCode.ServerUnavailable, "a stream of MQTT has failed to store the will of the client's last connection")
+                : owed is null;
+        }
+        catch (TimeoutException) when (Sessions.Now - will.TakenAt >= LongestRepeatMilliseconds)
+        {
+            return false;
+        }
     }
 
     private static PublishedMessage MessageOf(WillRecord will) =>

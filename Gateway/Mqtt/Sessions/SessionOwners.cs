@@ -113,7 +113,6 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
                 stored = await stores.Sessions.ReadAsync(key);
             }
 
-            await stores.Retained.FenceAsync(stored.Record);
             var now = stores.Sessions.Now;
             var earlier = stored.Record is { Server: not null } abandoned ? abandoned.Leave(now) : stored.Record;
             var isPresent = earlier is not null && !isCleanStart && !(earlier.End <= now);
@@ -126,15 +125,28 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
                 Left = 0,
                 WasOverLimit = false,
             };
-            if (await stores.Sessions.TryWriteAsync(key, stored.Version, record) is { } version)
+            var will = earlier?.Will is { } last && (!isPresent || last.IsTaken || earlier.WillDue <= now) ? last : null;
+            if (will is not null)
             {
-                if (earlier?.Will is { } will && (!isPresent || will.IsTaken || earlier.WillDue <= now))
-                {
-                    // Copies that find no room are not kept, since the client is back.
-                    await stores.PublishAsync(will, record.Epoch, isRepeated: will.IsTaken);
-                }
+                // A refusal after the will would repeat it at each try. And the session must not expire between the tries of its client.
+                stores.Sessions.ThrowIfTooLarge(record);
+                earlier = isPresent ? earlier! with { Left = now } : earlier;
+            }
 
+            if (await ClearForClaimAsync(stored, earlier, will) is not { } cleared)
+            {
+                continue;
+            }
+
+            if (await stores.Sessions.TryWriteAsync(key, cleared, record) is { } version)
+            {
                 return (new StoredSession(key, version, record), isPresent);
+            }
+
+            if (will is not null)
+            {
+                // The will may have taken so long that the client has connected elsewhere, and another try would end that connection.
+                break;
             }
         }
 
@@ -211,11 +223,37 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
         // Nothing to flush: each message is acted on when it arrives.
     }
 
+    /// <summary>Fences the last connection of a session and stores its due will, for which the record of the next one has no place.</summary>
+    /// <returns>The version to replace; null if the session has changed.</returns>
+    private async Task<ulong?> ClearForClaimAsync(StoredSession session, SessionRecord? record, WillRecord? will)
+    {
+        await stores.Retained.FenceAsync(session.Record);
+        if (will is null)
+        {
+            return session.Version;
+        }
+
+        var taken = TakeWill(record!, will);
+        var version = await stores.Sessions.TryWriteAsync(session.Key, session.Version, taken);
+        if (version is not null && !await stores.TryPublishLastAsync(taken.Will!, taken.Epoch, isRepeated: will.IsTaken))
+        {
+            // A copy that is in doubt must not come after the client's next values.
+            await stores.Retained.FenceAsync(taken);
+        }
+
+        return version;
+    }
+
+    /// <summary>A retained will gets an epoch of its own, since that of its connection is fenced.</summary>
+    private SessionRecord TakeWill(SessionRecord record, WillRecord will) => record with
+    {
+        Will = will.Take(stores.Sessions.Now),
+        Epoch = will.Owed is null && MqttHeaders.IsRetained(will.Headers) ? stores.NewEpoch() : record.Epoch,
+    };
+
     private async Task<(bool IsReplaced, bool IsOwed)> AbandonAsync(StoredSession session, SessionRecord record, WillRecord? will)
     {
-        // A retained will gets an epoch of its own, since that of the connection is fenced here.
-        var needsEpoch = will is { Owed: null } && MqttHeaders.IsRetained(will.Headers);
-        var next = will is null ? record : record with { Will = will.Take(stores.Sessions.Now), Epoch = needsEpoch ? stores.NewEpoch() : record.Epoch };
+        var next = will is null ? record : TakeWill(record, will);
         if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, next) is not { } version)
         {
             return (false, false);

@@ -111,18 +111,14 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     /// <remarks>The record must fit one message with the <paramref name="listBytes"/> of its list, since the next writer stores it whole.</remarks>
     public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record, int listBytes = 0, bool grows = false)
     {
-        var payload = JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord);
-        var laterBytes = listBytes + (record is { Server: not null, Will: not null } ? WillRoomBytes : 0);
-        if (laterBytes > 0 && payload.Length + laterBytes + HeaderRoomBytes > stream.MaxMessageBytes)
-        {
-            throw new MqttException(ReasonCode.QuotaExceeded, "the session is larger than max_payload") { LacksRoom = listBytes == 0 };
-        }
-
+        var payload = Encode(record, listBytes);
         var life = record is { Will: null, End: { } end }
             ? string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(ShortestLifeSeconds, 1 + ((end - Now) / 1000))}\r\n")
             : "";
         return stream.WriteAsync(Encoding.ASCII.GetBytes(Prefix + key), HeadersOf(version, grows, life), payload);
     }
+
+    public void ThrowIfTooLarge(SessionRecord record) => Encode(record, listBytes: 0);
 
     /// <summary>Stores the subscriptions of a record in one of the session's places; null if the version is not current.</summary>
     public async Task<(ulong Sequence, int Bytes)?> TryWriteListAsync(string key, int place, ulong version, SessionRecord record, bool grows)
@@ -145,6 +141,18 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
 
         await stream.PurgeAsync(new StreamPurge(list.Subject, Before: list.Sequence + 1));
         return true;
+    }
+
+    private byte[] Encode(SessionRecord record, int listBytes)
+    {
+        var payload = JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord);
+        var laterBytes = listBytes + (record is { Server: not null, Will: not null } ? WillRoomBytes : 0);
+        if (laterBytes > 0 && payload.Length + laterBytes + HeaderRoomBytes > stream.MaxMessageBytes)
+        {
+            throw new MqttException(ReasonCode.QuotaExceeded, "the session is larger than max_payload") { LacksRoom = listBytes == 0 };
+        }
+
+        return payload;
     }
 
     /// <summary>The deserializer lets null through wherever it stands, and any text for a filter.</summary>

@@ -5,12 +5,15 @@ using Bayou.Workloads.Sites;
 namespace Bayou.Workloads.Mqtt;
 
 /// <summary>
-/// Connections break in the moment in which their server crashes, or in which all others pause. Each will must reach a session once, and be retained. A
-/// device that came back would excuse its will, and other faults would add repetitions, so a world has this workload only if it is named.
+/// Connections break in the moment in which their server crashes, or in which all others pause. Or devices end their sessions by a clean start then.
+/// Each will must reach a session once, and be retained. Other faults would add repetitions, so a world has this workload only if it is named.
 /// </summary>
 public sealed class MqttWillsWorkload(World world) : Workload(world)
 {
     private const int DevicesPerRound = 12;
+
+    /// <summary>Seconds. No world lasts as long, so only the end of its session publishes such a will.</summary>
+    private const int EndlessDelay = 1_000_000;
 
     private readonly List<MqttMessage> _wills = [];
 
@@ -28,7 +31,7 @@ public sealed class MqttWillsWorkload(World world) : Workload(world)
         await ReadAsync(watcher, expectedCount: 0);
         for (var round = 0; await PauseAsync(1); round++)
         {
-            await BreakConnectionsAsync(Random.Pick(World.Main.Servers), crashes: round % 2 == 1);
+            await BreakConnectionsAsync(Random.Pick(World.Main.Servers), crashes: round % 2 == 1, comeBack: round % 4 is 1 or 2);
             await World.WaitAsync(10);
         }
 
@@ -40,7 +43,7 @@ public sealed class MqttWillsWorkload(World world) : Workload(world)
         Check(retained, await ReadAsync(new MqttClient(World, NewClientName("reader")), retained.Count), "retained mqtt will in a fault");
     }
 
-    private async Task BreakConnectionsAsync(Server server, bool crashes)
+    private async Task BreakConnectionsAsync(Server server, bool crashes, bool comeBack)
     {
         var struck = crashes ? [server] : World.Main.Servers.FindAll(other => other != server);
         if (!Step($"breaks connections at {server}, and {(crashes ? "kills it" : "pauses the others")}") || !struck.TrueForAll(static one => one.TryHold()))
@@ -48,7 +51,7 @@ public sealed class MqttWillsWorkload(World world) : Workload(world)
             return;
         }
 
-        var (delay, connections) = (Random.Pick(0, 0, 1), new List<MqttConnection>());
+        var (delay, connections) = (comeBack ? EndlessDelay : Random.Pick(0, 0, 1), new List<MqttConnection>());
         while (connections.Count < DevicesPerRound)
         {
             connections.Add(await ConnectDeviceAsync(server, delay));
@@ -61,7 +64,14 @@ public sealed class MqttWillsWorkload(World world) : Workload(world)
             await World.WaitAsync(0.002 * Random.NextDouble());
         }
 
-        await World.WaitAsync(delay);
+        await World.WaitAsync(comeBack ? 1 : delay);
+        var returning = comeBack ? connections.ConvertAll(static connection => connection.Hello with { Will = null, SessionExpiry = 0 }) : [];
+        foreach (var hello in returning)
+        {
+            await new MqttClient(World, hello.ClientId).DialAsync(server, () => hello);
+            await World.WaitAsync(0.002 * Random.NextDouble());
+        }
+
         if (crashes)
         {
             await server.Machine.KillAsync();
@@ -74,6 +84,13 @@ public sealed class MqttWillsWorkload(World world) : Workload(world)
         }
 
         struck.ForEach(static one => one.Release());
+        foreach (var hello in returning)
+        {
+            // The fault may have come before the first try has ended the session.
+            var device = new MqttClient(World, hello.ClientId);
+            await ConnectAsync(device, server, _ => hello);
+            device.Connection!.End(Ending.Goodbye);
+        }
     }
 
     private async Task<MqttConnection> ConnectDeviceAsync(Server server, int delay)

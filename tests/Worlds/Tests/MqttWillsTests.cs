@@ -11,7 +11,7 @@ public sealed class MqttWillsTests
     public async Task Wills_AreStoredOnce_ThroughPausesAndCrashes()
     {
         var (_, output) = await Programs.TryAsync(
-            ["dotnet", typeof(MqttWillsTests).Assembly.Location, "run", "--seeds", "1", "--only", "MqttWills", "--storm", "90"],
+            ["dotnet", typeof(MqttWillsTests).Assembly.Location, "run", "--seeds", "1", "--only", "MqttWills", "--storm", "150"],
             timeout: TimeSpan.FromMinutes(3));
 
         Assert.True(output.Contains("1 worlds, 0 failed", StringComparison.Ordinal), output);
