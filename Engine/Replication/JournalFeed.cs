@@ -270,6 +270,8 @@ internal sealed class JournalCompletion : ReplicaTask
     /// <summary>Restriction of the replica's vote once the write is durable; null if that does not change.</summary>
     public VoteRestriction? Restriction { get; set; }
 
+    public override bool MayOvertake => true;
+
     /// <summary>Resets the completion for reuse.</summary>
     public void Clear()
     {

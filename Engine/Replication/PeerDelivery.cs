@@ -19,6 +19,8 @@ internal sealed class PeerDelivery(SiloNumber from, ChunkServer chunks) : Worker
     /// <summary>The items of the same frame for another worker.</summary>
     public PeerDelivery? Next { get; init; }
 
+    public override bool MayOvertake => true;
+
     public void Add(GroupId group, in RaftMessage message) => _messages.Add((group, message));
 
     public void Add(GroupId group, IMessage content) => (_others ??= []).Add((group, content));

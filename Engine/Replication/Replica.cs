@@ -62,6 +62,9 @@ internal sealed partial class Replica
     /// <summary>For the worker: the replica may have output to process at the end of this round.</summary>
     public bool IsTouched { get; set; }
 
+    /// <summary>For the worker: the proposals of this replica that it has put off.</summary>
+    public int DeferredCount { get; set; }
+
     /// <summary>For the worker: when the sleeping replica next has work to do; null for never.</summary>
     public long? WakeAt { get; set; }
 

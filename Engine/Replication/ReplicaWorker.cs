@@ -35,6 +35,10 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly PriorityQueue<Replica, long> _sleepers = new();
     private readonly Queue<Replica> _unattended = new();
     private readonly EarlyVotes _earlyVotes = new();
+
+    /// <summary>Long proposals, and later ones of their replicas. They get the end of each round, so that a flood holds up no other group.</summary>
+    private readonly Queue<Proposal> _deferred = new();
+
     private int _isScheduled;
 
     /// <summary>The thread that runs the tasks of a round whose frames are not sent yet; 0 for none.</summary>
@@ -371,20 +375,16 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Runs queued tasks, then the output of the touched replicas. False if this thread must leave the remaining tasks to the scheduler.</summary>
     private bool RunInbox(bool isVisit, ref int left)
     {
-        var longTasks = 0;
         _thread = Environment.CurrentManagedThreadId;
-        while (left > 0 && longTasks < LongTasksPerRound && (_held is not null || _inbox.TryDequeue(out _held)))
-        {
-            if (isVisit && _held.MayBlock)
-            {
-                break;
-            }
+        var longTasks = TakeQueued(isVisit, ref left);
 
-            var task = _held;
-            _held = null;
-            left--;
-            longTasks += task.MayBlock ? 1 : 0;
-            task.Run(this);
+        // At least one of them runs in each round, however many long tasks overtake them.
+        var allowed = isVisit ? 0 : Math.Max(1, LongTasksPerRound - longTasks);
+        while (allowed > 0 && _deferred.TryDequeue(out var proposal))
+        {
+            proposal.Replica.DeferredCount--;
+            allowed -= proposal.MayBlock ? 1 : 0;
+            proposal.Run(this);
         }
 
         // An indexed loop, since a replica may touch another, or itself, while its output is processed.
@@ -397,6 +397,34 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         _touched.Clear();
         _thread = 0;
         outgoing.Flush();
-        return _held is null && left > 0;
+        return _held is null && left > 0 && _deferred.Count == 0;
+    }
+
+    /// <summary>Runs or puts off the tasks of the inbox, up to one that must wait. Returns how many long ones it has run.</summary>
+    private int TakeQueued(bool isVisit, ref int left)
+    {
+        var longTasks = 0;
+        for (; left > 0 && longTasks < LongTasksPerRound && (_held is not null || _inbox.TryDequeue(out _held)); left--)
+        {
+            var task = _held;
+            if (task is Proposal proposal && (task.MayBlock || proposal.Replica.DeferredCount > 0))
+            {
+                _held = null;
+                proposal.Replica.DeferredCount++;
+                _deferred.Enqueue(proposal);
+                continue;
+            }
+
+            if ((isVisit && task.MayBlock) || (_deferred.Count > 0 && !task.MayOvertake))
+            {
+                break;
+            }
+
+            _held = null;
+            longTasks += task.MayBlock ? 1 : 0;
+            task.Run(this);
+        }
+
+        return longTasks;
     }
 }

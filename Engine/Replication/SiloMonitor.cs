@@ -30,7 +30,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         foreach (var worker in workers)
         {
             // A tick visits every group that is awake, which can take too long for the thread of a socket.
-            worker.Post(new WorkerAction(onWorker => TickWorker(onWorker, tick, now, suspects), mayBlock: true));
+            worker.Post(new WorkerAction(onWorker => TickWorker(onWorker, tick, now, suspects), mayBlock: true, mayOvertake: true));
         }
 
         foreach (var silo in suspects)
@@ -42,7 +42,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         balance.Tick(now);
         if (IsMakingProgress(tick))
         {
-            workers[0].Post(new WorkerAction(SendHeartbeats));
+            workers[0].Post(new WorkerAction(SendHeartbeats, mayOvertake: true));
         }
     }
 

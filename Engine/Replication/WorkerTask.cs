@@ -13,13 +13,18 @@ internal abstract class WorkerTask
     /// </summary>
     public virtual bool MayBlock => false;
 
+    /// <summary>Whether the task may run before the proposals that its worker has put off. Asked on the worker.</summary>
+    public virtual bool MayOvertake => false;
+
     public abstract void Run(ReplicaWorker worker);
 }
 
 /// <summary>A worker task that runs a delegate.</summary>
-internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock = false) : WorkerTask
+internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock = false, bool mayOvertake = false) : WorkerTask
 {
     public override bool MayBlock => mayBlock;
+
+    public override bool MayOvertake => mayOvertake || Owner is { DeferredCount: 0 };
 
     /// <summary>The replica to which the action was posted, and which stops if the action fails; null for none.</summary>
     public Replica? Owner { get; set; }
@@ -40,6 +45,8 @@ internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock =
 /// <summary>Puts an item for another silo into the worker's outgoing frames.</summary>
 internal sealed class Sending(SiloNumber target, PeerLane lane, FrameItem kind, IMessage content) : WorkerTask
 {
+    public override bool MayOvertake => true;
+
     public override void Run(ReplicaWorker worker) => worker.OutgoingFrames.Add(target, lane, kind, content);
 }
 
@@ -47,6 +54,8 @@ internal sealed class Sending(SiloNumber target, PeerLane lane, FrameItem kind, 
 internal abstract class ReplicaTask(Replica replica) : WorkerTask
 {
     public Replica Replica { get; } = replica;
+
+    public override bool MayOvertake => Replica.DeferredCount == 0;
 
     public sealed override void Run(ReplicaWorker worker)
     {

@@ -121,6 +121,47 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler, IPeerNetwork
         Assert.Equal(2, _frameCount);
     }
 
+    [Theory, InlineData("query"), InlineData("action"), InlineData("action of no group")]
+    public async Task Flood_IsOvertakenByOtherGroups_AndNotByWhatMayDependOnIt(string dependent)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (flooded, other, order) = (fixture.Channel.Replica, fixture.Host.Metadata.Replica, new List<int>());
+
+        // Their own workers stand still, so that the replicas are this one's.
+        var stopped = fixture.Host.Workers.Select(static worker =>
+        {
+            var isHeld = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            worker.StopAfterRound(isHeld.TrySetResult);
+            return isHeld.Task;
+        });
+        await Task.WhenAll(stopped);
+        foreach (var number in Enumerable.Range(2, 20))
+        {
+            _worker.Enqueue(new NotedProposal(flooded, isLong: number % 2 == 0, () => order.Add(number)));
+        }
+
+        _worker.Enqueue(new NotedProposal(other, isLong: false, () => order.Add(0)));
+        _worker.Enqueue(new WorkerAction(_ => order.Add(1)) { Owner = other });
+        _worker.Enqueue(dependent == "query" ? new ReplicaQuery<bool>(flooded, Last)
+            : new WorkerAction(_ => Last()) { Owner = dependent == "action" ? flooded : null });
+        _worker.Run();
+        var visited = order.ToArray();
+        for (; _scheduledCount > 0; _scheduledCount--)
+        {
+            ((IThreadPoolWorkItem)_worker).Execute();
+        }
+
+        fixture.Host.Workers.ToList().ForEach(static worker => worker.Continue());
+        Assert.Equal([0, 1], visited);
+        Assert.Equal(Enumerable.Range(0, 23), order);
+
+        bool Last()
+        {
+            order.Add(22);
+            return true;
+        }
+    }
+
     void IPeerNetwork.Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame) => _frameCount++;
 
     void IReplicaScheduler.Schedule(IThreadPoolWorkItem worker) => _scheduledCount++;
@@ -128,4 +169,17 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler, IPeerNetwork
     void IReplicaScheduler.StartJournal(ISiloStore store) => throw new NotSupportedException();
 
     void IReplicaScheduler.RunLong(Func<Task> job) => throw new NotSupportedException();
+
+    private sealed class NotedProposal(Replica replica, bool isLong, Action note) : Proposal(replica)
+    {
+        public override bool MayBlock => isLong;
+
+        public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands) => throw new NotSupportedException();
+
+        public override void Complete(object? result) => throw new NotSupportedException();
+
+        public override void Fail(ReplicaUnavailableException reason) => throw new NotSupportedException();
+
+        protected override void Run() => note();
+    }
 }
