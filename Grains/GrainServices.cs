@@ -6,6 +6,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Encryption;
 using Bayou.Grains.Gateways;
+using Bayou.Grains.GrainState;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
@@ -25,6 +26,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime.Hosting;
+using Orleans.Storage;
 
 namespace Bayou.Grains;
 
@@ -145,6 +147,7 @@ public static class GrainServices
         services.AddSingleton<WildcardDurables>();
         services.AddPlacementDirector<LeaderPlacement, LeaderPlacementDirector>();
         services.AddPlacementDirector<NamedSiloPlacement, NamedSiloPlacementDirector>();
+        services.AddSingleton<IGrainStorageSerializer, GrainStateSerializer>();
         services.AddSingleton<ISessionRows, MetadataSessionRows>();
         foreach (var name in (string[])[MetadataGrainStorage.ProviderName, MetadataGrainStorage.SessionProviderName])
         {

@@ -1,9 +1,6 @@
 using Bayou.Gateway.JetStream.Api;
-using Bayou.Grains.Sessions;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Orleans.Serialization;
-using Orleans.Storage;
 
 namespace Bayou.Silo;
 
@@ -18,11 +15,7 @@ internal static class Warmup
     {
         if (Environment.ProcessorCount > 1)
         {
-            _ = Task.Run(static () =>
-            {
-                MakeSerializer();
-                SessionDirectory.WarmUp(new JsonGrainStorageSerializer(new OrleansJsonSerializer(Options.Create(new OrleansJsonSerializerOptions()))));
-            });
+            _ = Task.Run(MakeSerializer);
         }
     }
 

@@ -16,7 +16,6 @@ using Bayou.Replication.Formation;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
 using Google.Protobuf;
-using Orleans.Storage;
 
 namespace Bayou.Grains.Importing;
 
@@ -48,19 +47,18 @@ public sealed partial class ImportWriter
     /// <param name="replicas">Desired number of replicas per channel, provided that there are enough servers.</param>
     /// <param name="epoch">Epoch of the imported sessions; later sessions need a higher one.</param>
     /// <param name="newSecret">Draws the secret that keeps an ack inbox from being guessed.</param>
-    /// <param name="serializer">Writes grain state for the server that will read it.</param>
     /// <param name="idOf">Names a grain by its type and key, as that server does.</param>
     /// <param name="cipher">Encrypts payloads; null to store them as they are.</param>
     public ImportWriter(
         ISiloStore store, ClusterSettings cluster, int replicas, SessionEpoch epoch, Func<ulong> newSecret,
-        IGrainStorageSerializer serializer, Func<Type, string, GrainId> idOf, PayloadCipher? cipher = null)
+        Func<Type, string, GrainId> idOf, PayloadCipher? cipher = null)
     {
         _store = store;
         _replicas = replicas;
         _epoch = epoch;
         _newSecret = newSecret;
         _cipher = cipher;
-        _rows = new ImportedRows(serializer, idOf);
+        _rows = new ImportedRows(idOf);
         _sessions = new ImportedSessions(epoch, _rows);
         var formation = new ClusterFormation(new PeerIdentity(cluster.Name, store.Identity.Silo), peers: [], mayFound: true);
         var founding = (FormationStep.Found)formation.Decide();

@@ -6,14 +6,8 @@ namespace Bayou.Grains.Sessions;
 /// <summary>Lists the open sessions.</summary>
 public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer serializer)
 {
-    /// <summary>
-    /// Warms up Orleans' serializer with a dummy session. Its first use takes more than a tenth of a second, for which the first client would wait.
-    /// </summary>
-    public void WarmUp() => WarmUp(serializer);
-
-    /// <summary>Warms up the given serializer, before there is a silo.</summary>
-    public static void WarmUp(IGrainStorageSerializer serializer) =>
-        serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
+    /// <summary>Writes and reads a dummy session, so that the first client does not wait for that code to load.</summary>
+    public void WarmUp() => serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
 
     /// <summary>Every open session by client id, sorted ordinally.</summary>
     /// <param name="withEnded">Also lists the client ids that only have <see cref="SessionState.Leftovers"/>.</param>

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Sessions;
@@ -43,5 +44,6 @@ public sealed class SessionState
     [Id(12)]
     public Guid? Cluster { get; set; }
 
+    [JsonIgnore]
     public ConnId ConnId => new(ConnIdHex);
 }

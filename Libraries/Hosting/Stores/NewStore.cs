@@ -9,7 +9,6 @@ using Bayou.Records;
 using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
-using Orleans.Storage;
 
 namespace Bayou.Hosting.Stores;
 
@@ -49,7 +48,6 @@ internal static class NewStore
                 options.Replicas,
                 new SessionEpoch((ulong)time.GetUtcNow().ToUnixTimeMilliseconds()),
                 NewSecret,
-                silo.GetRequiredService<IGrainStorageSerializer>(),
                 (grain, key) => GrainId.Create(silo.GetRequiredService<GrainTypeResolver>().GetGrainType(grain), key),
                 options.Streaming.CreateCipher());
             write(writer);

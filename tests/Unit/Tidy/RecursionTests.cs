@@ -31,7 +31,7 @@ public sealed class RecursionTests
         ["The parts double in length, so there are at most 64."] =
             "MessageIds.Follow MessageIds.ForgetBefore MessageIds.ForgetOldest MessageIds.TryFind MessageIds.get_Count MessageIds.get_FirstSequence",
         ["The reader has a MaxDepth."] = "BoltFile.Walk ConfigParser.Include HostLayers.ToMap MessagePackReader.SkipMany",
-        [".NET parses JSON to a depth of 64."] = "ConfigChanges.Show StreamTables.Cell",
+        [".NET parses JSON to a depth of 64."] = "ConfigChanges.Show GrainStateSerializer.WritePlain StreamTables.Cell",
         ["It follows types, options, commands or constants of this program."] = """
             CommandLineArguments.Set IOptionNames.get_All OptionDifference.AreSame ReloadPlan.NameInLog ScalarConverter.Power SchemaReader.FindKeys
             UnknownFields.Find UsageErrors.OptionsOf

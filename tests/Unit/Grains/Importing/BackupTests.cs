@@ -359,7 +359,7 @@ public sealed class BackupTests : IDisposable
     {
         using var store = StoreFixture.Open(_disk);
         var writer = new ImportWriter(
-            store, ClusterSettings.Alone with { StreamingId = "sample" }, replicas: 3, new SessionEpoch(77), static () => 1, new JsonRows(),
+            store, ClusterSettings.Alone with { StreamingId = "sample" }, replicas: 3, new SessionEpoch(77), static () => 1,
             static (grain, key) => GrainId.Create(grain.Name, key), cipher);
         var summary = writer.Restore(
             new BackupReader(new MemoryStream(_file.ToArray())), static stream => GuessedSettings.Of(stream, replicas: 1, DateTimeOffset.UnixEpoch));

@@ -217,7 +217,7 @@ public sealed class ImportWriterTests : IDisposable
         var consumers = stream.Consumers.Select(consumer => new ImportedConsumer(ImportedSettings.Of(consumer, settings)!, consumer.Progress)).ToList();
         using (var empty = StoreFixture.Open(_disk))
         {
-            var writer = new ImportWriter(empty, ClusterSettings.Alone, 1, new SessionEpoch(77), static () => 1, new JsonRows(), static (_, _) => default);
+            var writer = new ImportWriter(empty, ClusterSettings.Alone, 1, new SessionEpoch(77), static () => 1, static (_, _) => default);
             writer.AddStreams([new ImportedStream(stream, settings, consumers)], now: 0, files.Damage.Add, static _ => { });
             writer.Complete();
         }
@@ -233,7 +233,7 @@ public sealed class ImportWriterTests : IDisposable
         using var store = StoreFixture.Open(_disk);
         var secret = 0UL;
         var writer = new ImportWriter(
-            store, ClusterSettings.Alone with { StreamingId = source.ClusterId }, replicas: 3, new SessionEpoch(77), () => ++secret, new JsonRows(),
+            store, ClusterSettings.Alone with { StreamingId = source.ClusterId }, replicas: 3, new SessionEpoch(77), () => ++secret,
             (grain, key) => GrainId.Create(grain.Name.Replace("Grain", "", StringComparison.Ordinal).ToLowerInvariant(), key));
         foreach (var client in source.Clients)
         {

@@ -2,9 +2,6 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Sessions;
 using Bayou.Records;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Orleans.Storage;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Sessions;
@@ -26,17 +23,6 @@ public sealed class WildcardSubscriptionTests
         Assert.NotEqual(KeyOf("one", "", "d"), KeyOf("two", "", "d"));
         Assert.Equal(KeyOf("one", "g", "d"), KeyOf("two", "g", "d"));
         Assert.Equal(4, new[] { KeyOf("one", "", "d"), KeyOf("one", "g", "d"), KeyOf("one", "", "d:g"), KeyOf("one", "d", "g") }.Distinct().Count());
-    }
-
-    /// <summary>Secrets use all 64 bits, which not every reader of JSON takes.</summary>
-    [Fact]
-    public void StoredSession_IsReadAsItWasWritten()
-    {
-        using var host = new HostBuilder().UseOrleans(static silo => silo.UseLocalhostClustering()).Build();
-        var serializer = host.Services.GetRequiredService<IGrainStorageSerializer>();
-        var written = new SessionState { IsOpen = true, Wildcards = { [ulong.MaxValue] = Wildcard } };
-        var read = serializer.Deserialize<SessionState>(serializer.Serialize(written))!;
-        Assert.Equal(KeyValuePair.Create(ulong.MaxValue, Wildcard), Assert.Single(read.Wildcards));
     }
 
     private static string? KeyOf(string client, string group, string durable) =>

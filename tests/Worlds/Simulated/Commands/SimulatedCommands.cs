@@ -11,7 +11,6 @@ using Bayou.Simulation.Engine;
 using Bayou.Workloads.Stages;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
-using Orleans.Storage;
 
 namespace Bayou.Worlds.Simulated.Commands;
 
@@ -65,7 +64,6 @@ internal sealed class SimulatedCommands(EventLoop loop, Random random)
     private static ServiceProvider BuildSerializers()
     {
         var services = SiloContainer.BuildSerializers();
-        services.GetRequiredService<IGrainStorageSerializer>();
         services.GetRequiredService<GrainTypeResolver>();
         return services;
     }
