@@ -9,11 +9,10 @@ namespace Bayou.MqttTests;
 /// <summary>A hub and its leaf, with an account for each test.</summary>
 public sealed class HubWithEdge : IAsyncDisposable
 {
+    private static readonly string[] Mapped = ["expiring", "replaced", "refused", "retrying", "silent", "failing", "failed", "unshared", "claimed"];
+
     private static readonly string[] Names =
-    [
-        "sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed", "expiring",
-        "replaced", "refused", "retrying", "silent",
-    ];
+        ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed", .. Mapped];
 
     public HubWithEdge()
     {
@@ -25,7 +24,7 @@ public sealed class HubWithEdge : IAsyncDisposable
                 "full" => "jetstream { max_file: 200KB }",
                 "small" or "stale" or "greedy" => "jetstream { max_file: 50KB }",
                 "narrow" => "jetstream: enabled, limits { max_payload: 10000 }",
-                "expiring" or "replaced" or "refused" or "retrying" or "silent" => "jetstream: enabled, mappings { \"as-server.>\": \">\" }",
+                _ when Mapped.Contains(name) => "jetstream: enabled, mappings { \"as-server.>\": \">\" }",
                 _ => "jetstream: enabled",
             }),
         };

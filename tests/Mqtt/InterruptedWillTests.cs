@@ -72,6 +72,25 @@ public sealed class InterruptedWillTests(InterruptedWillTests.Server server) : I
         Assert.Equal("gone", await taking);
     }
 
+    /// <summary>The purge stands for another server that has stored the will, and for the session's expiry before the next sweep.</summary>
+    [Fact]
+    public async Task A_session_that_vanishes_with_its_will_lets_go_of_its_messages()
+    {
+        using var publisher = await ConnectAsync(await server.GetPortAsync());
+        await LeaveAsync(Will(id: 8, "Nmqtt-Pub:1"), expiry: 15);
+        await publisher.PublishAsync($"{_name}/command", "on");
+        await publisher.PublishAsync($"{_name}/unwanted", "on");
+        await using var nats = await server.ConnectNatsAsync();
+        var streams = nats.CreateJetStreamContext();
+        await SweptAsync("unwanted");
+        await streams.PurgeStreamAsync("$MQTT_sessions", new() { Filter = OwnStreamTests.SessionSubjectOf(_name) });
+        await SweptAsync("command");
+
+        Task SweptAsync(string level) => Eventually.HoldsAsync(async () =>
+            (await streams.GetStreamAsync("$MQTT_log", new StreamInfoRequest { SubjectsFilter = ">" })).Info.State.Subjects?.Keys
+                .Any(subject => subject.EndsWith($"{_name}.{level}", StringComparison.Ordinal)) != true);
+    }
+
     private JsonObject Will(int id, string headers) => new()
     {
         ["subject"] = _name,
@@ -89,7 +108,7 @@ public sealed class InterruptedWillTests(InterruptedWillTests.Server server) : I
         return watcher;
     }
 
-    private async Task LeaveAsync(JsonObject will)
+    private async Task LeaveAsync(JsonObject will, uint expiry = uint.MaxValue)
     {
         await using var nats = await server.ConnectNatsAsync();
         var streams = nats.CreateJetStreamContext();
@@ -98,7 +117,7 @@ public sealed class InterruptedWillTests(InterruptedWillTests.Server server) : I
         var record = new JsonObject
         {
             ["client_id"] = _name,
-            ["expiry"] = uint.MaxValue,
+            ["expiry"] = expiry,
             ["left"] = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
             ["subscriptions"] = new JsonArray(new JsonObject { ["filter"] = $"{_name}/command", ["qos"] = 1 }),
             ["owed_will"] = will,

@@ -65,6 +65,18 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
         await ExpectAnswerAsync(asker, hasCorrelation: false);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task An_answer_comes_once_for_each_subscription_identifier(bool hasCorrelation)
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await nats.Connection.SubscribeCoreAsync<string>($"ask.{_name}");
+        await nats.Connection.PingAsync();
+        using var asker = await AskAsync(servers.Hub.Port, login: null, qos: 1, hasCorrelation);
+        await asker.SubscribeAsync($"answer/{_name}/#", properties: [0x0B, 99]);
+        await (await requests.Msgs.ReadAsync()).ReplyAsync("answer");
+        Assert.Single([await asker.ReceiveAsync(), await asker.ReceiveAsync()], static answer => answer.Properties is [.., 0x0B, 99]);
+    }
+
     private static async Task AnswerAsync(Wire responder)
     {
         var properties = (await responder.ReceiveAsync()).Properties;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Bayou.TestKit;
 using NATS.Client.JetStream;
+using NATS.Client.JetStream.Models;
 using NATS.Net;
 using Xunit;
 
@@ -17,7 +18,10 @@ public sealed class SlowWillTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
     /// <summary>Clients may not publish to the subjects of a leaf's streams, so the hub of these tests has a mapping that removes this prefix.</summary>
     private const string AsServer = "as-server.";
 
+    private const string Failure = """{"error":{"code":500,"err_code":10077,"description":"broken"}}""";
+
     private string _subject = "";
+    private string _answer = $$"""{"stream":"{{Log}}","seq":1}""";
 
     [Fact]
     public async Task A_session_does_not_expire_while_its_client_waits_for_connack()
@@ -63,6 +67,81 @@ public sealed class SlowWillTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         Assert.Equal(0, device.ConnAck[1]);
     }
 
+    [Fact]
+    public async Task A_log_that_has_just_failed_refuses_the_client_and_the_will_is_kept()
+    {
+        _answer = Failure;
+        using var device = await ComeBackAsync("failing", static _ => Task.CompletedTask);
+        Assert.Equal(0x88, device.ConnAck[1]);
+        await using var nats = await pair.ConnectToHubAsync("failing");
+        Assert.NotNull((await ReadSessionAsync(nats.CreateJetStreamContext()))["owed_will"]);
+    }
+
+    [Fact]
+    public async Task A_will_that_is_dropped_is_logged_and_cannot_be_retained_later()
+    {
+        (_answer, var epoch) = (Failure, 0L);
+        using var device = await ComeBackAsync(
+            "failed",
+            async streams => epoch = (long)(await ReadSessionAsync(streams))["epoch"]!,
+            static record =>
+            {
+                record["will"]!["headers"] = Convert.ToBase64String("NATS/1.0\r\nNmqtt-Pub:1\r\nNmqtt-Retain: 1\r\n\r\n"u8);
+                TakeLongAgo(record);
+            });
+        Assert.Equal(0, device.ConnAck[1]);
+        await using var nats = await pair.ConnectToHubAsync("failed");
+        var retained = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_rmsgs_shop%2E1", new StreamInfoRequest { SubjectsFilter = ">" });
+        Assert.Contains(retained.Info.State.Subjects!.Keys, subject => subject.EndsWith($"fence.{epoch:x}", StringComparison.Ordinal));
+        await (await pair.Edge.GetAsync()).WaitForLogAsync("in account failed is dropped");
+    }
+
+    /// <summary>Joining a shared subscription is the last step before CONNACK. It fails here, since the stream only takes the session itself.</summary>
+    [Fact]
+    public async Task A_connect_that_is_refused_at_its_last_step_leaves_no_will()
+    {
+        using var device = await ComeBackAsync(
+            "unshared",
+            async streams => await streams.UpdateStreamAsync((await streams.GetStreamAsync(Sessions)).Info.Config with { Subjects = [_subject] }),
+            static record => record["subscriptions"]![0]!["filter"] = "$share/all/command");
+        Assert.NotEqual(0, device.ConnAck[1]);
+        await using var nats = await pair.ConnectToHubAsync("unshared");
+        await Eventually.HoldsAsync(async () => (await ReadSessionAsync(nats.CreateJetStreamContext()))["server"] is null);
+        Assert.Null((await ReadSessionAsync(nats.CreateJetStreamContext()))["will"]);
+    }
+
+    [Fact]
+    public async Task A_server_that_gets_the_session_while_a_connect_waits_for_its_will_is_asked_to_let_go()
+    {
+        using var first = await pair.ConnectAsync("claimed", new Hello());
+        await using var nats = await pair.ConnectToHubAsync("claimed");
+        await using var other = PatientNats.Open((await pair.Edge.GetAsync()).Port, "claimed:claimed@");
+        await using var alive = await other.Connection.SubscribeCoreAsync<string>("$MQTT.server.other");
+        await using var asked = await other.Connection.SubscribeCoreAsync<string>("$MQTT.server.other.release.>");
+        await other.PingAsync();
+        var streams = nats.CreateJetStreamContext();
+        var record = await PrepareAsync(streams);
+        (record["server"], record["expiry"]) = (null, uint.MaxValue);
+        TakeLongAgo(record);
+
+        // On a slow machine the connect may stop waiting before the session changes, and the test then begins again.
+        await Eventually.HoldsAsync(async () =>
+        {
+            var version = await WriteSessionAsync(streams, record);
+            await using var reads = await other.Connection.SubscribeCoreAsync<string>($"$JS.hub.API.DIRECT.GET.{Sessions}");
+            await other.PingAsync();
+            var connecting = Wire.ConnectAsync(pair.Edge.Port, new Hello { Id = Id, Login = ("claimed", "claimed") });
+            await reads.Msgs.ReadAllAsync().Where(read => read.Data!.Contains(OwnStreamTests.SessionSubjectOf(Id), StringComparison.Ordinal))
+                .ElementAtAsync(1).AsTask().WaitAsync(Timeouts.Long);
+            var ack = await streams.PublishAsync(AsServer + _subject, Connected().ToJsonString(), opts: new() { ExpectedLastSubjectSequence = version });
+            using var device = await connecting;
+            await device.DisconnectAsync();
+            return ack.Error is null;
+        });
+        await other.PingAsync();
+        Assert.True(asked.Msgs.TryRead(out _));
+    }
+
     private static void TakeLongAgo(JsonObject record) => (record["will"]!["is_taken"], record["will"]!["taken_at"], record["will"]!["id"]) = (true, 1, 1);
 
     private static JsonObject Connected() => new()
@@ -82,14 +161,7 @@ public sealed class SlowWillTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         var log = await streams.GetStreamAsync(Log);
         await log.UpdateAsync(log.Info.Config with { NoAck = true });
         await using var copies = await nats.Connection.SubscribeCoreAsync<string>(log.Info.Config.Subjects!.First());
-        _subject = (await streams.GetStreamAsync(Sessions)).Info.Config.Subjects!.First()[..^1] + OwnStreamTests.SessionSubjectOf(Id);
-        var record = Connected();
-        record["will"] = new JsonObject
-        {
-            ["subject"] = "state",
-            ["headers"] = Convert.ToBase64String("NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n"u8),
-            ["payload"] = Convert.ToBase64String("gone"u8),
-        };
+        var record = await PrepareAsync(streams);
         change?.Invoke(record);
         await WriteSessionAsync(streams, record);
 
@@ -99,14 +171,32 @@ public sealed class SlowWillTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         if (meanwhile is not null)
         {
             await meanwhile(streams);
-            await nats.PublishAsync(AsServer + copy.ReplyTo, $$"""{"stream":"{{Log}}","seq":1}""");
+            await nats.PublishAsync(AsServer + copy.ReplyTo, _answer);
         }
 
         return await connecting;
     }
 
-    private async Task WriteSessionAsync(INatsJSContext streams, JsonObject record) =>
-        (await streams.PublishAsync(AsServer + _subject, record.ToJsonString())).EnsureSuccess();
+    /// <summary>Finds the subject of the session, and returns a record with a will.</summary>
+    private async Task<JsonObject> PrepareAsync(INatsJSContext streams)
+    {
+        _subject = (await streams.GetStreamAsync(Sessions)).Info.Config.Subjects!.First()[..^1] + OwnStreamTests.SessionSubjectOf(Id);
+        var record = Connected();
+        record["will"] = new JsonObject
+        {
+            ["subject"] = "state",
+            ["headers"] = Convert.ToBase64String("NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n"u8),
+            ["payload"] = Convert.ToBase64String("gone"u8),
+        };
+        return record;
+    }
+
+    private async Task<ulong> WriteSessionAsync(INatsJSContext streams, JsonObject record)
+    {
+        var ack = await streams.PublishAsync(AsServer + _subject, record.ToJsonString());
+        ack.EnsureSuccess();
+        return ack.Seq;
+    }
 
     private async Task<JsonNode> ReadSessionAsync(INatsJSContext streams) =>
         JsonNode.Parse((await (await streams.GetStreamAsync(Sessions)).GetAsync(new() { LastBySubj = _subject })).Message.Data.Span)!;

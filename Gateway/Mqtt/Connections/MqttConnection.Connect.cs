@@ -100,6 +100,7 @@ internal sealed partial class MqttConnection
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _claimed = stored;
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
+        Connection.PacedBytes = (2 * _output.RoomBytes) + _maxPayloadBytes;
 
         // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.
         var end = Array.Exists(stored.Record!.Subscriptions, static one => one.ReadsLog) ? await account.Stores.Log.ReadEndAsync() : 0;

@@ -32,10 +32,11 @@ internal sealed partial class MqttConnection
         var line = HeaderBlock.Line(MqttHeaders.Correlation, MessageProperties.ToBase64(correlation));
         var headers = HeaderBlock.Rewrite(message.Headers, line, "Nmqtt-Correlation:");
         var reply = new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload };
-        if (Array.Find(_session!.FindCandidates(subject).ToArray(), one => !one.IsInbox && one.Matches(subject)) is { } subscription
-            && Connection.Permissions?.AllowDelivery(reply) != false)
+        var identifiers = _session!.FindCandidates(subject).ToArray().Where(one => !one.IsInbox && one.Matches(subject))
+            .Select(static one => one.Record.Identifier).Distinct();
+        foreach (var identifier in Connection.Permissions?.AllowDelivery(reply) != false ? identifiers : [])
         {
-            _output!.Flush(_output.Settle(_output.Pass(reply, isRetained: false, subscription.Record.Identifier)));
+            _output!.Flush(_output.Settle(_output.Pass(reply, isRetained: false, identifier)));
         }
     }
 

@@ -96,14 +96,23 @@ internal sealed partial class AccountStores
         try
         {
             var owed = await PublishAsync(will, epoch, isRepeated);
-            return owed is { IsTaken: true }
-                ? throw new MqttException(ReasonCode.ServerUnavailable, "a stream of MQTT has failed to store the will of the client's last connection")
-                : owed is null;
+            if (owed is null)
+            {
+                return true;
+            }
+
+            if (owed.IsTaken)
+            {
+                throw new MqttException(ReasonCode.ServerUnavailable, "a stream of MQTT has failed to store the will of the client's last connection");
+            }
         }
         catch (TimeoutException) when (Sessions.Now - will.TakenAt >= LongestRepeatMilliseconds)
         {
-            return false;
+            // A stream that stays silent counts as one that keeps failing.
         }
+
+        LogGivenUp(_logger, GoQuote.Quote(Encoding.UTF8.GetBytes(will.Subject)), Account.Name);
+        return false;
     }
 
     private static PublishedMessage MessageOf(WillRecord will) =>
@@ -153,6 +162,9 @@ internal sealed partial class AccountStores
 
         SendTouched(copies.Sender);
     }
+
+    [LoggerMessage(3436, LogLevel.Warning, "The MQTT will on {Subject} in account {Account} is dropped: it cannot be stored, and its client is back")]
+    private static partial void LogGivenUp(ILogger logger, string subject, string account);
 
     [LoggerMessage(3437, LogLevel.Warning, "The MQTT will on {Subject} in account {Account} is not stored, since a stream of MQTT can never take it")]
     private static partial void LogNeverFits(ILogger logger, string subject, string account);

@@ -16,9 +16,6 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
     private const int HeldOverheadBytes = 128;
     private const int MaxKeptBytes = 64 << 10;
 
-    /// <summary>Stored messages are sent while fewer bytes than this wait for the socket.</summary>
-    private readonly long _roomBytes = Math.Min(2 << 20, maxPendingBytes / 4);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], int>? _aliases = connect.TopicAliasMaximum > 0 ? new(Utf8KeyComparer.Instance) : null;
     private readonly List<HeldMessage> _held = [];
@@ -33,9 +30,12 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
     /// <summary>Whether nothing reaches the client any more. Its last packets may still be read.</summary>
     public bool IsClosed => connection.IsClosed || connection.Outbound.IsClosed;
 
-    public bool HasRoom => connection.PendingBytes < _roomBytes;
+    /// <summary>Stored messages are sent while fewer bytes than this wait for the socket.</summary>
+    public long RoomBytes { get; } = Math.Min(2 << 20, maxPendingBytes / 4);
 
-    public ValueTask WaitForRoomAsync(CancellationToken stopping) => connection.WaitUntilDrainedAsync(_roomBytes, stopping);
+    public bool HasRoom => connection.PendingBytes < RoomBytes;
+
+    public ValueTask WaitForRoomAsync(CancellationToken stopping) => connection.WaitUntilDrainedAsync(RoomBytes, stopping);
 
     /// <summary>Keeps messages of QoS 0 back until <see cref="Release"/>, so that they follow a SUBACK and the retained messages.</summary>
     public void Hold()

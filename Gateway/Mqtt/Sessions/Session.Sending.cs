@@ -629,7 +629,7 @@ internal sealed partial class Session : ILogReader
         {
             var record = subscription.Record;
             if (subscription.LogPatterns.Length == 0 || (message.Sequence <= record.Since && !isAgain) || !subscription.Claims(subject)
-                || IsUnwanted(record, key, message) || isServed?.Invoke(subscription) == true)
+                || (record.NoLocal && IsOwn(key, message)) || isServed?.Invoke(subscription) == true)
             {
                 continue;
             }
@@ -659,8 +659,8 @@ internal sealed partial class Session : ILogReader
         return found;
     }
 
-    private static bool IsUnwanted(SubscriptionRecord record, string key, StoredMessage message) =>
-        record.NoLocal && Ascii.Equals(HeaderBlock.Find(message.Headers, MqttHeaders.Origin), key);
+    /// <summary>Whether the session with a key has published a message.</summary>
+    internal static bool IsOwn(string key, StoredMessage message) => Ascii.Equals(HeaderBlock.Find(message.Headers, MqttHeaders.Origin), key);
 
     /// <summary>Finds or adds the copy of a message for an identifier. Node-RED drops a message that has several.</summary>
     private static Waiting FindCopy(Waiting first, int identifier)

@@ -45,7 +45,7 @@ internal sealed partial class Session
         var served = _index.FindCandidates(subject).ToArray().Concat(_ended.Select(static one => one.Subscription)).Where(HasServed).ToHashSet();
         var ended = _served.Where(one => sequence > one.Subscription.Record.Since && one.Pass.HasServed(sequence, shownSubject));
         var identifiers = served.Concat(ended.Select(static one => one.Subscription))
-            .Where(one => one.Record.Qos > 0 && one.HasClaimed(subject, sequence) && !IsUnwanted(one.Record, Key, message))
+            .Where(one => one.Record.Qos > 0 && one.HasClaimed(subject, sequence) && !(one.Record.NoLocal && IsOwn(Key, message)))
             .Select(static one => one.Record.Identifier).ToHashSet();
         return Match(_index, Key, message, isServed: one => served.Contains(one) || identifiers.Contains(one.Record.Identifier));
 

@@ -12,12 +12,15 @@ internal sealed partial class Sweeper
     /// <summary>Sweeps in a row that must find the same oldest message with a connected client: half a minute, and the time to store its progress.</summary>
     private const int StuckSweeps = 14;
 
-    /// <summary>Most stretches in which the messages of a session are counted, since each takes two requests.</summary>
-    private const int MaxStretches = 8;
-
     /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
     private async Task<bool> LimitAsync(Entry entry)
     {
+        if (entry.Respite is { } respite && await CountAsync(entry.Patterns, respite.After) <= respite.Count)
+        {
+            return true;
+        }
+
+        entry.Respite = null;
         var stored = entry.Session.Record is null ? await stores.Sessions.ReadAsync(entry.Session.Key) : entry.Session;
         if (stored.Record is null)
         {
@@ -38,7 +41,7 @@ internal sealed partial class Sweeper
         var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
         var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
         var passed = openCount == 0 ? [] : await CountPassedAsync(entry, record);
-        var (waitingCount, passedExcess) = (waiting.Sum(static one => one.Count), passed.Sum(static one => one.Count) - openCount - max);
+        var (waitingCount, passedExcess) = (Sum(waiting), Sum(passed) - openCount - max);
 
         // A client is not slow for the messages that it may not have. But an older open message with too many behind it comes first.
         if (record.Hidden is { } hidden && (hidden.After <= entry.Floor || passedExcess <= 0) && await TryLimitHiddenAsync(entry, record, hidden))
@@ -58,13 +61,39 @@ internal sealed partial class Sweeper
         }
 
         var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
-        if (isConnected && !(entry.Stall ??= new()).Count(holder))
+        var isLate = !isConnected || (entry.Stall ??= new()).Count(holder);
+        return (isLate || isTooSlow) && await EnforceAsync(entry, record, waiting, isLate ? passed : null, openCount, holder);
+    }
+
+    /// <summary>Counts exactly, and then drops or disconnects; true if the session is within its limit after all.</summary>
+    /// <param name="entry">The session.</param>
+    /// <param name="record">Its record.</param>
+    /// <param name="waiting">The messages that are not sent yet.</param>
+    /// <param name="passed">The messages from its oldest open one on; null for a client that gets on, and only falls behind.</param>
+    /// <param name="openCount">The open ones among those.</param>
+    /// <param name="holder">The member of a shared subscription that has the oldest; null for none.</param>
+    private async Task<bool> EnforceAsync(Entry entry, SessionRecord record, List<Stretch> waiting, List<Stretch>? passed, int openCount, MemberRecord? holder)
+    {
+        var (max, end) = (settings.Options.Mqtt.MaxWaiting, await stores.Log.ReadEndAsync());
+        waiting = await RecountWaitingAsync(entry.Session.Key, record, waiting);
+        passed = passed is null ? null : await RecountAsync(passed);
+        var passedExcess = Sum(passed ?? []) - openCount - max;
+        if (Sum(waiting) <= max && passedExcess <= 0)
         {
-            if (isTooSlow)
+            if (record.Share?.Members.All(static member => member.Server is null) == true && waiting is [{ Count: 0 }] && entry.Floor == record.Position)
             {
-                await DropBacklogAsync(entry, record, waiting);
+                // A queue group does all the work, and no member is there to move the position.
+                await AbandonAsync(entry.Session, record with { Position = Math.Max(record.Position, end) });
+                return false;
             }
 
+            GiveRespite(entry, end, waiting);
+            return true;
+        }
+
+        if (passed is null)
+        {
+            await DropBacklogAsync(entry, record, waiting);
             return false;
         }
 
@@ -81,6 +110,10 @@ internal sealed partial class Sweeper
         return false;
     }
 
+    /// <summary>An exact count reads every message, so the next one waits until enough new ones have come to pass the limit.</summary>
+    private void GiveRespite(Entry entry, ulong end, List<Stretch> counted) =>
+        entry.Respite = (end, Math.Max(settings.Options.Mqtt.MaxWaiting - Sum(counted), settings.Options.Mqtt.MaxWaiting / 10));
+
     /// <summary>
     /// Gives up what a permission keeps, as far as it is not among the session's newest messages. Those that the client has got count too, since the log keeps
     /// them behind the others. True if the cut has brought the session back within its limit.
@@ -93,9 +126,16 @@ internal sealed partial class Sweeper
             return false;
         }
 
-        List<Stretch> held = [new(entry.Patterns, after, await CountAsync(entry.Patterns, after))];
+        List<Stretch> held = [new(entry.Patterns, after, ulong.MaxValue, await CountAsync(entry.Patterns, after))];
+        if (CountExcess(held) == 0)
+        {
+            return false;
+        }
+
+        held = await RecountAsync(held);
         if (CountExcess(held) is not (> 0 and var excess))
         {
+            GiveRespite(entry, held[0].Until, held);
             return false;
         }
 
@@ -171,7 +211,7 @@ internal sealed partial class Sweeper
         {
             // The session ends with its connection, and all its messages with it.
             await owner.EndAsync(ReasonCode.QuotaExceeded);
-            CountDrop(record, waiting.Sum(static one => one.Count));
+            CountDrop(record, Sum(waiting));
             return;
         }
 
@@ -187,7 +227,7 @@ internal sealed partial class Sweeper
     /// <summary>The messages to drop: a tenth more than are too many, so that a session that stays away is not written at every sweep.</summary>
     private long CountExcess(List<Stretch> waiting)
     {
-        var (count, max) = (waiting.Sum(static one => one.Count), settings.Options.Mqtt.MaxWaiting);
+        var (count, max) = (Sum(waiting), settings.Options.Mqtt.MaxWaiting);
         return count <= max ? 0 : count - max + (max / 10);
     }
 
@@ -230,53 +270,6 @@ internal sealed partial class Sweeper
         LogPassed(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, settings.Options.Mqtt.MaxWaiting, droppedCount);
     }
 
-    /// <summary>
-    /// Counts a session's messages between two sequences. The log may have messages for other sessions that are older than a subscription, so each stretch has
-    /// only the subscriptions of its beginning. If too many begin in between, some count from a later sequence, and the sum is too low.
-    /// </summary>
-    private async Task<List<Stretch>> CountAsync(SessionRecord record, ulong after, ulong until)
-    {
-        var begun = record.Subscriptions.Select(static one => one.Since).Where(since => since > after && since < until).Distinct().Order().ToList();
-        ulong[] bounds = [after, .. begun.Chunk(1 + (begun.Count / (MaxStretches - 1))).Select(static some => some[^1]), until];
-        var stretches = new List<Stretch>();
-        foreach (var (from, to) in bounds.Zip(bounds.Skip(1)))
-        {
-            var (patterns, _) = SessionSubscription.ReadingOf(record with { Subscriptions = Array.FindAll(record.Subscriptions, one => one.Since <= from) });
-            if (patterns.Length > 0 && from < to)
-            {
-                // In this order, a message that arrives between the requests lowers the count.
-                var count = await CountAsync(patterns, from) - (to == ulong.MaxValue ? 0 : await CountAsync(patterns, to));
-                stretches.Add(new Stretch(patterns, from, Math.Max(0, count)));
-            }
-        }
-
-        return stretches;
-    }
-
-    private async Task<long> CountAsync(string[] patterns, ulong after)
-    {
-        var page = await stores.Log.Stream.ScanAsync(patterns, after, count: 1);
-        return page.Messages.Length + (long)page.PendingCount;
-    }
-
-    /// <summary>The sequence of the last of so many messages from the beginning of some stretches, which have at least as many.</summary>
-    private async Task<ulong> SkipAsync(List<Stretch> stretches, long count)
-    {
-        var index = 0;
-        for (; count > stretches[index].Count; index++)
-        {
-            count -= stretches[index].Count;
-        }
-
-        var (patterns, after, _) = stretches[index];
-        while (count > 0 && await stores.Log.Stream.ScanAsync(patterns, after, count) is { Messages: [.., var last] } passed)
-        {
-            (after, count) = (last.Sequence, count - passed.Messages.Length);
-        }
-
-        return after;
-    }
-
     [LoggerMessage(3413, LogLevel.Warning,
         "A client of MQTT session {Client} in account {Account} is disconnected: it leaves a message unacknowledged, with more than {Limit} behind it. "
         + "Messages dropped: {Count}")]
@@ -288,9 +281,6 @@ internal sealed partial class Sweeper
     [LoggerMessage(3453, LogLevel.Warning,
         "MQTT session {Client} in account {Account} has lacked a permission for more than {Limit} messages: dropped any denied ones among the oldest {Count}")]
     private static partial void LogHiddenDropped(ILogger logger, string client, string account, int limit, long count);
-
-    /// <summary>A part of the log that begins after a sequence, with the number of its messages that match some patterns.</summary>
-    private sealed record Stretch(string[] Patterns, ulong After, long Count);
 
     /// <summary>Tells a client that gets on but falls further behind from one that catches up. One that does not get on has a <see cref="Stall"/>.</summary>
     private sealed class Backlog

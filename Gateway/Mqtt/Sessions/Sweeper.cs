@@ -100,7 +100,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 (entry.Stall, entry.NewestSince) = former?.Floor == entry.Floor ? (former.Stall, former.NewestSince) : default;
-                entry.Backlog = former?.Backlog;
+                (entry.Backlog, entry.Respite) = (former?.Backlog, former?.Respite);
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -300,6 +300,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     private async Task<bool> TrimAsync(ulong first, ulong end)
     {
         var (subjects, loads) = await ListSubjectsAsync(end);
+        _hasDollarTopics = subjects.Exists(static subject => subject.Name.StartsWith('$'));
         var keep = end + 1;
         foreach (var group in subjects.GroupBy(static subject => subject.Floor).OrderBy(static group => group.Key).TakeWhile(group => group.Key + 1 < keep))
         {
@@ -414,6 +415,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <summary>Null until a sweep has found too many messages waiting for a connected client.</summary>
         public Backlog? Backlog { get; set; }
+
+        /// <summary>The session counts as within its limit until more than so many messages have come after a sequence; null for no such time.</summary>
+        public (ulong After, long Count)? Respite { get; set; }
 
         /// <summary>How far the session had come when a sweep first counted the messages that have passed this <see cref="Floor"/>; null until then.</summary>
         public ulong? NewestSince { get; set; }

@@ -75,6 +75,9 @@ public abstract class Connection : IPublisher
     /// <summary>Bytes that wait to be written to the peer.</summary>
     public long PendingBytes => Outbound.PendingBytes;
 
+    /// <summary>The write deadline does not hold while fewer bytes wait, since the server itself queues that many ahead of the reader.</summary>
+    internal long PacedBytes { get; set; }
+
     /// <summary>Whether the connection has ended or is about to.</summary>
     public bool IsClosed => Volatile.Read(ref _closedReason) != StillOpen;
 

@@ -17,7 +17,13 @@ internal record ConnectionServices(CurrentSettings Settings, ConnectionLedger Le
     /// </summary>
     public OutboundQueue CreateOutbound(IConnectionTransport transport, Func<Connection?> owner)
     {
-        var deadline = new WriteDeadline(Time, Options.WriteDeadline, () => owner()?.Close(ClosedReason.SlowConsumerWriteDeadline));
+        var deadline = new WriteDeadline(Time, Options.WriteDeadline, () =>
+        {
+            if (owner() is { } connection && (connection.IsClosed || connection.PendingBytes >= connection.PacedBytes))
+            {
+                connection.Close(ClosedReason.SlowConsumerWriteDeadline);
+            }
+        });
         return new OutboundQueue(transport, deadline, Options.MaxPendingBytes, Time);
     }
 

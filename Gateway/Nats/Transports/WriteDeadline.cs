@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.Transports;
 
-/// <summary>Calls back when a write has been under way for too long.</summary>
+/// <summary>Calls back when a write has been under way for too long, and again each time that as much has passed.</summary>
 internal sealed class WriteDeadline(TimeProvider time, TimeSpan duration, Action onExpired) : IDisposable
 {
     private ITimer? _timer;
@@ -15,7 +15,7 @@ internal sealed class WriteDeadline(TimeProvider time, TimeSpan duration, Action
     {
         Volatile.Write(ref _started, time.GetTimestamp());
         _timer ??= time.CreateTimer(static state => ((Action)state!)(), onExpired, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _timer.Change(TimerRange.Fit(duration), Timeout.InfiniteTimeSpan);
+        _timer.Change(TimerRange.Fit(duration), TimerRange.Fit(duration));
     }
 
     public void Stop()

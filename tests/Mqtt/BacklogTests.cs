@@ -1,0 +1,134 @@
+using System.Globalization;
+using Bayou.TestKit;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A session within its limits keeps its messages, whatever lies between them in the log, and however slowly its client reads.</summary>
+[Trait("Stage", "extended")]
+public sealed class BacklogTests : IAsyncDisposable
+{
+    private const int NoLocal = 4;
+
+    private readonly MqttServer _server = new() { MoreMqtt = "max_waiting: 20" };
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    [Fact]
+    public async Task Topics_with_a_dollar_do_not_count_for_a_wildcard()
+    {
+        await LeaveAsync("older");
+        await PublishAsync("older", 18);
+        var hello = await LeaveAsync("#");
+        await LeaveAsync("$aws");
+        await PublishAsync("wanted", 5);
+        await PublishAsync("$aws", 19);
+        await AssertWaitsAsync(hello, first: 0, count: 5);
+    }
+
+    [Fact]
+    public async Task Own_messages_do_not_count_with_no_local()
+    {
+        var hello = await LeaveAsync("bridge/#", NoLocal);
+        await PublishAsync("bridge/down", 5);
+        using var bridge = await ConnectAsync(_server.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await bridge.ReceiveAsync();
+        await PublishAsync(bridge, "bridge/up", 30);
+        await bridge.DisconnectAsync();
+        await AssertWaitsAsync(hello, first: 0, count: 5);
+    }
+
+    [Theory, InlineData(5, 0), InlineData(21, 3)]
+    public async Task Messages_that_a_queue_group_has_got_do_not_count(int count, int first)
+    {
+        var hello = await LeaveAsync("$share/workers/job");
+        await PublishAsync("job", count);
+        await ServeAsync(30);
+        await AssertWaitsAsync(hello, first, count - first);
+    }
+
+    [Theory, InlineData(0, 30), InlineData(5, 230)]
+    public async Task They_do_not_fill_the_log_either(int waiting, int served)
+    {
+        await LeaveAsync("$share/workers/job");
+        await PublishAsync("job", waiting);
+        await ServeAsync(served);
+        await Eventually.HoldsAsync(async () => await CountAsync("job") <= 20);
+    }
+
+    /// <summary>The flood of QoS 0 shows that the deadline has passed, and that it still holds for what the server cannot pace.</summary>
+    [Fact]
+    public async Task The_write_deadline_spares_a_client_whose_socket_is_full_of_stored_messages()
+    {
+        const int Count = 48;
+        await using var server = new MqttServer { More = "write_deadline: 1s" };
+        using var slow = await ConnectAsync(await server.GetPortAsync());
+        using var flooded = await ConnectAsync(server.Port);
+        using var publisher = await ConnectAsync(server.Port);
+        await slow.SubscribeAsync("stored", 1);
+        await flooded.SubscribeAsync("flood");
+        foreach (var topic in Enumerable.Repeat("stored", Count).Concat(Enumerable.Repeat("flood", Count)))
+        {
+            await publisher.PublishAsync(topic, new string('x', 500_000), qos: topic == "stored" ? 1 : 0);
+        }
+
+        await (await server.GetAsync()).WaitForLogAsync("Write Deadline");
+        for (var taken = 0; taken < Count; taken++)
+        {
+            Assert.Equal(500_000, (await slow.TakeAsync()).Length);
+        }
+    }
+
+    private static async Task PublishAsync(Wire publisher, string topic, int count)
+    {
+        for (var number = 0; number < count; number++)
+        {
+            await publisher.PublishAsync(topic, number.ToString(CultureInfo.InvariantCulture));
+        }
+    }
+
+    private async Task PublishAsync(string topic, int count)
+    {
+        using var publisher = await ConnectAsync(_server.Port);
+        await PublishAsync(publisher, topic, count);
+    }
+
+    private async Task ServeAsync(int count)
+    {
+        await using var nats = await _server.ConnectNatsAsync();
+        await using var worker = await nats.Connection.SubscribeCoreAsync<string>("job", queueGroup: "workers");
+        await nats.PingAsync();
+        await PublishAsync("job", count);
+    }
+
+    private async Task<Hello> LeaveAsync(string filter, int options = 0)
+    {
+        var hello = Hello.Lasting(5);
+        using var client = await ConnectAsync(await _server.GetPortAsync(), hello);
+        await client.SubscribeAsync(filter, 1 | options);
+        await client.DisconnectAsync();
+        return hello;
+    }
+
+    private async Task<long> CountAsync(string subject)
+    {
+        await using var nats = await _server.ConnectNatsAsync();
+        var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log", new StreamInfoRequest { SubjectsFilter = subject });
+        return log.Info.State.Subjects?.Values.Sum() ?? 0;
+    }
+
+    /// <summary>A message for no session leaves the log in the second sweep after it, at the earliest.</summary>
+    private async Task AssertWaitsAsync(Hello hello, int first, int count)
+    {
+        await PublishAsync("$unwanted", 1);
+        await Eventually.HoldsAsync(async () => await CountAsync("$unwanted") == 0);
+        using var back = await ConnectAsync(_server.Port, hello);
+        foreach (var number in Enumerable.Range(first, count))
+        {
+            Assert.Equal(number.ToString(CultureInfo.InvariantCulture), await back.TakeAsync());
+        }
+    }
+}
