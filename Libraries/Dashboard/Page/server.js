@@ -4,17 +4,20 @@ import { plain } from "./text.js";
 
 const $ = id => document.getElementById(id);
 
+// A relative address would inherit a login in that of the page, and a browser fetches none with a login.
+const fetchHere = (path, options) => fetch(location.origin + path, options);
+
 /** Reads a page; throws the reason if it cannot. Parameters without a value are left out. */
 export async function read(path, parameters = {}) {
   const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== undefined && value !== ""));
-  const response = await fetch(query.size > 0 ? `${path}?${query}` : path);
+  const response = await fetchHere(query.size > 0 ? `${path}?${query}` : path);
   if (response.ok) return response.json();
   throw new Error((await response.json().catch(() => ({}))).error ?? `${path} answers ${response.status}`, { cause: response.status });
 }
 
 export async function post(path, body) {
   try {
-    const response = await fetch(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+    const response = await fetchHere(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
     return await response.json();
   } catch (failure) {
     return { error: `The server did not answer, so the result is unknown: ${failure.message}` };
@@ -67,8 +70,8 @@ export async function act(verb, what, path, body, canForce = false) {
 }
 
 // Enter in a field would press the first button, which is Cancel.
-$("name").addEventListener("keydown", event => {
-  if (event.key !== "Enter") return;
+$("dialog").addEventListener("keydown", event => {
+  if (event.key !== "Enter" || !event.target.matches("input, select")) return;
   event.preventDefault();
-  $("dialog").close("yes");
+  $("confirm").click();
 });

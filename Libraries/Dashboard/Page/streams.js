@@ -5,6 +5,7 @@ import { clientColumns } from "./clients.js";
 import * as list from "./list.js";
 import { messageHeads, messageLine } from "./messages.js";
 import { act, ask, read } from "./server.js";
+import { edit, ofConsumer, ofStream, subjectsIn } from "./settings.js";
 import { show, showBelow, showFacts } from "./table.js";
 import { duration, moment, number, path, plain, size } from "./text.js";
 
@@ -60,22 +61,6 @@ function showDetail(trail, actions, facts) {
   actions.forEach(([, target], i) => typeof target === "string" && $("actions").children[i].setAttribute("href", target));
   showFacts($("facts"), facts.filter(([, value]) => value));
 }
-
-/** Lets the user change a configuration as JSON, and sends the fields that differ. */
-async function edit(what, action, body, config) {
-  let [text, hint] = [JSON.stringify(config, null, 2), "Sizes are in bytes, durations in nanoseconds, and -1 is no limit. Next shows what would change."];
-  while ((text = await ask(`Settings of ${what}`, hint, { confirm: "Next", field: "words", label: "Configuration", value: text })) !== null) {
-    try {
-      const wanted = JSON.parse(text);
-      const names = Object.keys({ ...config, ...wanted }).filter(name => JSON.stringify(config[name]) !== JSON.stringify(wanted[name]));
-      if (await act("Change", what, action, { ...body, config: Object.fromEntries(names.map(name => [name, wanted[name] ?? null])) })) return;
-    } catch (failure) {
-      hint = `This is no JSON: ${failure.message}`;
-    }
-  }
-}
-
-const subjectsIn = text => text.split(/[\s,]+/).filter(subject => subject);
 
 async function createStream() {
   const stream = await ask("New stream", "In an account, write ACCOUNT/NAME.", { confirm: "Next", field: "name" });
@@ -156,7 +141,7 @@ export const stream = name => ({
     return () => {
       showDetail([["Streams", "#streams"], name], [
         ["Messages", path("messages", "stream", name)],
-        ["Settings…", () => edit(name, "/bayou/streams/update", body, config)],
+        ["Settings…", () => edit(name, "/bayou/streams/update", body, config, ofStream)],
         ["Purge…", () => act("Purge", name, "/bayou/streams/purge", body)],
         ["Delete…", async () => await act("Delete", name, "/bayou/streams/delete", body) && location.assign("#streams")],
       ], [
@@ -226,7 +211,7 @@ export const consumer = (stream, name) => ({
       showDetail([["Streams", "#streams"], [stream, path("streams", stream)], name], [
         ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? Math.max(1, info.ack_floor.stream_seq))],
         ...letters?.stored_in ? [[`Stream for dead letters: ${letters.stored_in}`, path("streams", letters.stored_in)]] : [],
-        ["Settings…", () => edit(what, "/bayou/consumers/update", body, config)],
+        ["Settings…", () => edit(what, "/bayou/consumers/update", body, config, ofConsumer)],
         info.paused ? ["Resume…", () => act("Resume", what, "/bayou/consumers/pause", body)] : ["Pause…", () => pause(what, body)],
         ...letters?.messages?.length > 0 ? [["Send all dead letters again…", resendAll]] : [],
         ["Delete…", async () => await act("Delete", what, "/bayou/consumers/delete", body) && location.assign(path("streams", stream))],

@@ -8,7 +8,8 @@ import { address, browser, dialogButton, errors, look, page, row, servers } from
 
 const answer = name => dialogButton(name).click();
 
-await page.goto(address);
+// As people paste it, with a login in it.
+await page.goto(address.replace("://", "://ada:secret@"));
 await page.getByText("all well").waitFor();
 await row("orders").getByText("3", { exact: true }).first().waitFor();
 
