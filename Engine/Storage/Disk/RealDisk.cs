@@ -231,7 +231,10 @@ public sealed class RealDisk : IDisk
 
     public void CreateDirectory(string path)
     {
-        Change("create", path, () => Directory.CreateDirectory(Full(path)));
+        // Other users of the machine must not read messages. The umask decides about the group.
+        const UnixFileMode Private = (UnixFileMode)0b111_111_000;
+        Change(
+            "create", path, () => _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(Full(path)) : Directory.CreateDirectory(Full(path), Private));
         NoteName(Full(path));
     }
 

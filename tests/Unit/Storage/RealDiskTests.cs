@@ -31,6 +31,14 @@ public abstract class RealDiskTests(bool isPortable) : IDisposable
     }
 
     [Fact]
+    public void NewFolder_IsClosedToOtherUsers()
+    {
+        using var disk = OpenDisk();
+        disk.CreateDirectory("messages");
+        Assert.False(new DirectoryInfo(Path.Combine(_root, "messages")).UnixFileMode.HasFlag(UnixFileMode.OtherExecute));
+    }
+
+    [Fact]
     public void FailedOpen_ReleasesTheDirectory()
     {
         Open(OpenDisk()).Dispose();
