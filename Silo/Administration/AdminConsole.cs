@@ -25,7 +25,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     private readonly Option<bool> _json = new("--json") { Description = "Print the answer as JSON", Recursive = true };
     private readonly Option<TimeSpan?> _timeout = new("--timeout")
     {
-        Description = "Seconds to wait for the answer, or a duration such as 500ms (default: 15)",
+        Description = "Seconds to wait for the answer, or a duration such as 500ms (default: 15, and more for long actions such as a backup)",
         HelpName = "time",
         CustomParser = OptionValues.Timeout,
         Recursive = true,

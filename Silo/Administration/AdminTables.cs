@@ -80,9 +80,11 @@ internal static class AdminTables
         }
     }
 
+    /// <summary>A server without a disk reports endless room, and is left out.</summary>
     private static string Disks(JsonElement cluster)
     {
-        var silos = cluster.GetProperty("silos").EnumerateArray().Where(static silo => silo.TryGetProperty("disk", out _)).ToList();
+        var silos = cluster.GetProperty("silos").EnumerateArray()
+            .Where(static silo => silo.TryGetProperty("disk", out var disk) && disk.GetProperty("free").GetInt64() < long.MaxValue / 2).ToList();
         var table = new TextTable("DISK OF", "MESSAGES", "JOURNAL", "BALLAST", "OTHER", "FREE");
         foreach (var silo in silos)
         {

@@ -12,7 +12,7 @@ namespace Bayou.Silo.Administration;
 internal sealed class ClientPortConnection : IAdminConnection
 {
     /// <summary>The advice for an address that may be that of a nats-server.</summary>
-    private const string BehindNats = "If it is a nats-server with Bayou behind it, ask the monitoring port of Bayou: -s http://host:8222.";
+    private const string BehindNats = "A nats-server does not answer this command. If Bayou is behind it, ask its monitoring port: -s http://host:8222.";
 
     /// <summary>Longer than any wait of the callers, who cancel their requests themselves.</summary>
     private static readonly NatsSubOpts Patient = new() { Timeout = TimeSpan.FromDays(1), ThrowIfNoResponders = true };

@@ -89,7 +89,9 @@ internal sealed class ConsumerCommand(AdminConsole console)
                     config["metadata"] = metadata = [];
                 }
 
-                metadata[key] = parse.GetValue(option);
+                // Letters stay in their account, so the setting has only the name of their stream.
+                var (value, account) = (parse.GetValue(option)!, StreamOf(parse)[..(StreamOf(parse).LastIndexOf('/') + 1)]);
+                metadata[key] = value.StartsWith(account, StringComparison.Ordinal) ? value[account.Length..] : value;
             }
 
             var request = new ConsumerConfigRequest

@@ -161,6 +161,10 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors, Fun
         {
             return await FailAsync(exception.Message, AdminExitCode.Refused);
         }
+        catch (NatsException) when (store.Contains('/', StringComparison.Ordinal))
+        {
+            return await FailAsync($"There is no {store}. This command takes no ACCOUNT/NAME: log in as a user of the account.", AdminExitCode.Refused);
+        }
         catch (NatsJSApiException exception) when (exception.Error.ErrCode == StreamNotFound)
         {
             return await FailAsync($"There is no {store}.", AdminExitCode.Refused);

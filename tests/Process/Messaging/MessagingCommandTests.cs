@@ -112,6 +112,14 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     public async Task Request_without_responders_fails_and_says_so() =>
         Assert.Equal((Refused, "No responders on nobody.\n"), await TryAsync("req", "nobody", "hello?"));
 
+    [Theory, InlineData("$JS.API.STREAM.INFO.none", 0), InlineData("$JS.API.STREAM.INFO.none --fail", Refused), InlineData("$JS.API.INFO --fail", 0)]
+    public async Task Error_in_an_answer_is_a_failure_if_that_is_asked_for(string words, int exitCode) =>
+        Assert.Equal(exitCode, (await TryAsync(["req", .. words.Split(' '), ""])).ExitCode);
+
+    [Theory, InlineData("kv"), InlineData("object")]
+    public async Task Account_in_the_name_of_a_store_is_explained(string command) =>
+        Assert.Contains("log in as a user of the account", (await TryAsync(command, "list", "APP/config")).Output, StringComparison.Ordinal);
+
     [Fact]
     public async Task Missing_login_is_said()
     {

@@ -107,7 +107,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     {
         await RunAsync("stream add APP/DEAD");
         await RunAsync("stream add APP/BILLS");
-        await RunAsync("consumer add APP/BILLS billing --dead-letters DEAD");
+        await RunAsync("consumer add APP/BILLS billing --dead-letters APP/DEAD");
         await RunAsync("""stream add APP/AUDIT --set sources=[{"name":"DEAD"}]""");
         var said = await RunAsync("stream delete APP/DEAD");
         Assert.Contains("consumer billing of APP/BILLS", said, StringComparison.Ordinal);
