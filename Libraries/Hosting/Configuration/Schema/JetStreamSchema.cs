@@ -58,7 +58,8 @@ internal static class JetStreamSchema
             .Reloads("Gateway.JetStream.MaxMemoryBytes", "JetStream max_mem_store"),
         Option.Checked<JetStreamOptions>("max_file", OptionType.Any, (j, value, entry, reader) => j with { MaxFileBytes = ReadSize(value, entry, reader) })
             .Or("max_file_store")
-            .Means("Bytes of the streams of all accounts. A publish beyond it is refused, and so is a stream whose `max_bytes` do not fit. Default: no limit.")
+            .Means("Bytes of the streams of all accounts. A publish beyond it is refused, and so is a stream whose `max_bytes` do not fit. "
+                + "A cluster does not add up the `max_bytes` of its streams. Default: no limit.")
             .Reloads("Gateway.JetStream.MaxFileBytes", "JetStream max_file_store"),
         Option.Checked<JetStreamOptions>("domain", OptionType.String, SetDomain)
             .Means("Second name of the API: `$JS.<domain>.API`."),
