@@ -15,6 +15,8 @@ public sealed class BacklogTests : IAsyncDisposable
 
     private readonly MqttServer _server = new() { MoreMqtt = "max_waiting: 20" };
 
+    private static Hello OneAtATime => new(5) { Properties = [0x21, .. Two(1)] };
+
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
@@ -59,6 +61,55 @@ public sealed class BacklogTests : IAsyncDisposable
         await Eventually.HoldsAsync(async () => await CountAsync("job") <= 20);
     }
 
+    [Fact]
+    public async Task Own_messages_do_not_pass_an_open_one()
+    {
+        using var bridge = await ConnectAsync(await _server.GetPortAsync(), Hello.Lasting(5));
+        await bridge.SubscribeAsync("bridge/#", 1 | NoLocal);
+        await PublishAsync("bridge/down", 1);
+        await bridge.ReceiveAsync();
+        await PublishAsync(bridge, "bridge/up", 30);
+        await OutlastStuckClientAsync();
+        await bridge.PingAsync();
+    }
+
+    [Fact]
+    public async Task The_time_of_a_member_begins_when_it_really_has_too_many()
+    {
+        await LeaveAsync("$share/workers/job");
+        await PublishAsync("job", 5);
+        await ServeAsync(30);
+        using var member = await ConnectAsync(_server.Port, OneAtATime);
+        await member.SubscribeAsync("$share/workers/job", 1);
+        await OutlastStuckClientAsync();
+        await PublishAsync("job", 30);
+        await SweepAsync();
+        await AssertComesAsync(member, first: 0, count: 5);
+        await AssertComesAsync(member, first: 0, count: 30);
+    }
+
+    [Fact]
+    public async Task A_client_that_works_through_retained_messages_is_not_stuck()
+    {
+        var left = 50;
+        using var client = await ConnectAsync(await _server.GetPortAsync(), OneAtATime);
+        for (var number = 0; number < left; number++)
+        {
+            await client.PublishAsync($"state/{number}", "retained", retain: true);
+        }
+
+        await client.SubscribeAsync("state/#", 1);
+        await PublishAsync("state/live", 30);
+        var outlasting = OutlastStuckClientAsync();
+        for (; left > 0; left--)
+        {
+            await (outlasting.IsCompleted ? outlasting : SweepAsync());
+            Assert.Equal("retained", await client.TakeAsync());
+        }
+
+        await AssertComesAsync(client, first: 0, count: 30);
+    }
+
     /// <summary>The flood of QoS 0 shows that the deadline has passed, and that it still holds for what the server cannot pace.</summary>
     [Fact]
     public async Task The_write_deadline_spares_a_client_whose_socket_is_full_of_stored_messages()
@@ -79,6 +130,14 @@ public sealed class BacklogTests : IAsyncDisposable
         for (var taken = 0; taken < Count; taken++)
         {
             Assert.Equal(500_000, (await slow.TakeAsync()).Length);
+        }
+    }
+
+    private static async Task AssertComesAsync(Wire client, int first, int count)
+    {
+        foreach (var number in Enumerable.Range(first, count))
+        {
+            Assert.Equal(number.ToString(CultureInfo.InvariantCulture), await client.TakeAsync());
         }
     }
 
@@ -121,14 +180,28 @@ public sealed class BacklogTests : IAsyncDisposable
     }
 
     /// <summary>A message for no session leaves the log in the second sweep after it, at the earliest.</summary>
+    private async Task SweepAsync()
+    {
+        var topic = UniqueName.Next("$unwanted");
+        await PublishAsync(topic, 1);
+        await Eventually.HoldsAsync(async () => await CountAsync(topic) == 0);
+    }
+
+    /// <summary>Waits for longer than a client with too many messages may leave one open.</summary>
+    private async Task OutlastStuckClientAsync()
+    {
+        using var stuck = await ConnectAsync(_server.Port, OneAtATime);
+        await stuck.SubscribeAsync("stuck", 1);
+        await PublishAsync("stuck", 30);
+        await stuck.ReceiveAsync();
+        Assert.Equal(0xE0, (await stuck.ReadAsync(Timeouts.Long))!.Value.First);
+        await SweepAsync();
+    }
+
     private async Task AssertWaitsAsync(Hello hello, int first, int count)
     {
-        await PublishAsync("$unwanted", 1);
-        await Eventually.HoldsAsync(async () => await CountAsync("$unwanted") == 0);
+        await SweepAsync();
         using var back = await ConnectAsync(_server.Port, hello);
-        foreach (var number in Enumerable.Range(first, count))
-        {
-            Assert.Equal(number.ToString(CultureInfo.InvariantCulture), await back.TakeAsync());
-        }
+        await AssertComesAsync(back, first, count);
     }
 }

@@ -83,6 +83,9 @@ public sealed class InterruptedWillTests(InterruptedWillTests.Server server) : I
         await using var nats = await server.ConnectNatsAsync();
         var streams = nats.CreateJetStreamContext();
         await SweptAsync("unwanted");
+
+        // The sweeper's rare recount of all sessions must not notice that one is missing.
+        (await streams.PublishAsync("padding", "x")).EnsureSuccess();
         await streams.PurgeStreamAsync("$MQTT_sessions", new() { Filter = OwnStreamTests.SessionSubjectOf(_name) });
         await SweptAsync("command");
 
@@ -113,7 +116,7 @@ public sealed class InterruptedWillTests(InterruptedWillTests.Server server) : I
         await using var nats = await server.ConnectNatsAsync();
         var streams = nats.CreateJetStreamContext();
         var sessions = await streams.GetStreamAsync("$MQTT_sessions");
-        await sessions.UpdateAsync(sessions.Info.Config with { Subjects = ["session.*"] });
+        await sessions.UpdateAsync(sessions.Info.Config with { Subjects = ["session.*", "padding"] });
         var record = new JsonObject
         {
             ["client_id"] = _name,

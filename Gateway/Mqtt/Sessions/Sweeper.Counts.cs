@@ -59,8 +59,8 @@ internal sealed partial class Sweeper
 
     private static long Sum(List<Stretch> stretches) => stretches.Sum(static one => one.Count);
 
-    /// <summary>Leaves only the messages that wait for the session, unless the log holds too many others for it.</summary>
-    private async Task<List<Stretch>> RecountWaitingAsync(string key, SessionRecord record, List<Stretch> stretches)
+    /// <summary>Leaves only the messages that are for the session, unless the log holds too many others for it.</summary>
+    private async Task<List<Stretch>> RecountWantedAsync(string key, SessionRecord record, List<Stretch> stretches)
     {
         var mostHeld = MaxHeldFactor * settings.Options.Mqtt.MaxWaiting;
         return Sum(stretches) > mostHeld && await RecountAsync(stretches) is var held && Sum(held) > mostHeld

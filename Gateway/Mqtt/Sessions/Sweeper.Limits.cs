@@ -41,15 +41,15 @@ internal sealed partial class Sweeper
         var openCount = !isConnected ? 0 : record.Share is null ? record.Sent.Length : holder is null ? 0 : record.Share.ListOpen().Count();
         var waiting = await CountAsync(record, record.Position, until: ulong.MaxValue);
         var passed = openCount == 0 ? [] : await CountPassedAsync(entry, record);
-        var (waitingCount, passedExcess) = (Sum(waiting), Sum(passed) - openCount - max);
+        var load = new Load(waiting, passed, openCount);
 
         // A client is not slow for the messages that it may not have. But an older open message with too many behind it comes first.
-        if (record.Hidden is { } hidden && (hidden.After <= entry.Floor || passedExcess <= 0) && await TryLimitHiddenAsync(entry, record, hidden))
+        if (record.Hidden is { } hidden && (hidden.After <= entry.Floor || load.PassedCount <= max) && await TryLimitHiddenAsync(entry, record, hidden))
         {
             return false;
         }
 
-        if (waitingCount <= max && passedExcess <= 0)
+        if (Sum(waiting) <= max && load.PassedCount <= max)
         {
             // The time of a client goes on with its next connection, or one that often reconnects would never be late.
             if (isConnected || record.Share is not null)
@@ -60,59 +60,70 @@ internal sealed partial class Sweeper
             return true;
         }
 
-        var isTooSlow = isConnected && waitingCount > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Floor, waitingCount + openCount);
-        var isLate = !isConnected || (entry.Stall ??= new()).Count(holder);
-        return (isLate || isTooSlow) && await EnforceAsync(entry, record, waiting, isLate ? passed : null, openCount, holder);
-    }
-
-    /// <summary>Counts exactly, and then drops or disconnects; true if the session is within its limit after all.</summary>
-    /// <param name="entry">The session.</param>
-    /// <param name="record">Its record.</param>
-    /// <param name="waiting">The messages that are not sent yet.</param>
-    /// <param name="passed">The messages from its oldest open one on; null for a client that gets on, and only falls behind.</param>
-    /// <param name="openCount">The open ones among those.</param>
-    /// <param name="holder">The member of a shared subscription that has the oldest; null for none.</param>
-    private async Task<bool> EnforceAsync(Entry entry, SessionRecord record, List<Stretch> waiting, List<Stretch>? passed, int openCount, MemberRecord? holder)
-    {
-        var (max, end) = (settings.Options.Mqtt.MaxWaiting, await stores.Log.ReadEndAsync());
-        waiting = await RecountWaitingAsync(entry.Session.Key, record, waiting);
-        passed = passed is null ? null : await RecountAsync(passed);
-        var passedExcess = Sum(passed ?? []) - openCount - max;
-        if (Sum(waiting) <= max && passedExcess <= 0)
-        {
-            if (record.Share?.Members.All(static member => member.Server is null) == true && waiting is [{ Count: 0 }] && entry.Floor == record.Position)
-            {
-                // A queue group does all the work, and no member is there to move the position.
-                await AbandonAsync(entry.Session, record with { Position = Math.Max(record.Position, end) });
-                return false;
-            }
-
-            GiveRespite(entry, end, waiting);
-            return true;
-        }
-
-        if (passed is null)
-        {
-            await DropBacklogAsync(entry, record, waiting);
-            return false;
-        }
-
-        ulong? lastPassed = passedExcess > 0 ? await SkipAsync(passed, passedExcess) : null;
-        if (holder is not null)
-        {
-            await LimitHolderAsync(entry, record, holder, waiting, lastPassed);
-        }
-        else
-        {
-            await (lastPassed is { } last ? DropPassedAsync(entry, record, last) : DropOldestAsync(entry, record, waiting));
-        }
-
+        await EnforceAsync(entry, record, load, isConnected, holder);
         return false;
     }
 
+    /// <summary>Drops messages or disconnects, once a connected client has had its time.</summary>
+    private async Task EnforceAsync(Entry entry, SessionRecord record, Load rough, bool isConnected, MemberRecord? holder)
+    {
+        // That time must not begin while only the rough count is too high.
+        var begins = isConnected && entry.OverInSweep != _sweepCount - 1;
+        entry.OverInSweep = _sweepCount;
+        if (begins && await ConfirmAsync(entry, record, rough) is null)
+        {
+            return;
+        }
+
+        var (max, count) = (settings.Options.Mqtt.MaxWaiting, Sum(rough.Waiting));
+        var isTooSlow = isConnected && count > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Progress, count + rough.OpenCount);
+        var isLate = !isConnected || (entry.Stall ??= new()).Count(holder);
+        if (!(isLate || isTooSlow) || await ConfirmAsync(entry, record, rough) is not { } load)
+        {
+            return;
+        }
+
+        if (isLate)
+        {
+            ulong? lastPassed = load.PassedCount > max ? await SkipAsync(load.Passed, load.PassedCount - max) : null;
+            await (holder is not null ? LimitHolderAsync(entry, record, holder, load.Waiting, lastPassed)
+                : lastPassed is { } last ? DropPassedAsync(entry, record, last)
+                : DropOldestAsync(entry, record, load.Waiting));
+        }
+        else if (Sum(load.Waiting) > max)
+        {
+            await DropBacklogAsync(entry, record, load.Waiting);
+        }
+    }
+
+    /// <summary>Counts exactly; null if the session is within its limit after all.</summary>
+    private async Task<Load?> ConfirmAsync(Entry entry, SessionRecord record, Load rough)
+    {
+        var (key, end) = (entry.Session.Key, await stores.Log.ReadEndAsync());
+        var load = new Load(await RecountWantedAsync(key, record, rough.Waiting), await RecountWantedAsync(key, record, rough.Passed), rough.OpenCount);
+        var count = Math.Max(Sum(load.Waiting), load.PassedCount);
+        if (count > settings.Options.Mqtt.MaxWaiting)
+        {
+            return load;
+        }
+
+        (entry.Stall, entry.Backlog, entry.OverInSweep) = (null, null, null);
+        if (record.Share?.Members.All(static member => member.Server is null) == true && load.Waiting is [{ Count: 0 }] && entry.Floor == record.Position)
+        {
+            // A queue group does all the work, and no member is there to move the position.
+            await AbandonAsync(entry.Session, record with { Position = Math.Max(record.Position, end) });
+        }
+        else
+        {
+            GiveRespite(entry, end, count);
+        }
+
+        return null;
+    }
+
     /// <summary>An exact count reads every message, so the next one waits until enough new ones have come to pass the limit.</summary>
-    private void GiveRespite(Entry entry, ulong end, List<Stretch> counted) =>
-        entry.Respite = (end, Math.Max(settings.Options.Mqtt.MaxWaiting - Sum(counted), settings.Options.Mqtt.MaxWaiting / 10));
+    private void GiveRespite(Entry entry, ulong end, long count) =>
+        entry.Respite = (end, Math.Max(settings.Options.Mqtt.MaxWaiting - count, settings.Options.Mqtt.MaxWaiting / 10));
 
     /// <summary>
     /// Gives up what a permission keeps, as far as it is not among the session's newest messages. Those that the client has got count too, since the log keeps
@@ -135,7 +146,7 @@ internal sealed partial class Sweeper
         held = await RecountAsync(held);
         if (CountExcess(held) is not (> 0 and var excess))
         {
-            GiveRespite(entry, held[0].Until, held);
+            GiveRespite(entry, held[0].Until, Sum(held));
             return false;
         }
 
@@ -282,25 +293,31 @@ internal sealed partial class Sweeper
         "MQTT session {Client} in account {Account} has lacked a permission for more than {Limit} messages: dropped any denied ones among the oldest {Count}")]
     private static partial void LogHiddenDropped(ILogger logger, string client, string account, int limit, long count);
 
+    /// <summary>The messages of a session that are not sent yet, and those from its oldest open one up to there, of which some are open too.</summary>
+    private sealed record Load(List<Stretch> Waiting, List<Stretch> Passed, int OpenCount)
+    {
+        public long PassedCount => Sum(Passed) - OpenCount;
+    }
+
     /// <summary>Tells a client that gets on but falls further behind from one that catches up. One that does not get on has a <see cref="Stall"/>.</summary>
     private sealed class Backlog
     {
-        private (int Sweep, ulong Floor) _start;
+        private (int Sweep, (ulong, ulong) Progress) _start;
         private int? _lastSweep;
 
         /// <summary>The most messages in the first half minute, which so may be that of a burst.</summary>
         private long _peak;
 
         /// <summary>Takes a sweep that finds too many messages; true if they are more than that peak.</summary>
-        public bool Grows(int sweep, ulong floor, long count)
+        public bool Grows(int sweep, (ulong, ulong) progress, long count)
         {
             if (_lastSweep != sweep - 1)
             {
-                (_start, _peak) = ((sweep, floor), 0);
+                (_start, _peak) = ((sweep, progress), 0);
             }
 
             (_lastSweep, _peak) = (sweep, sweep - _start.Sweep < StuckSweeps ? Math.Max(_peak, count) : _peak);
-            return count > _peak && floor != _start.Floor;
+            return count > _peak && progress != _start.Progress;
         }
     }
 

@@ -99,8 +99,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             {
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
-                (entry.Stall, entry.NewestSince) = former?.Floor == entry.Floor ? (former.Stall, former.NewestSince) : default;
-                (entry.Backlog, entry.Respite) = (former?.Backlog, former?.Respite);
+                entry.Stall = former is not null && former.Progress == entry.Progress ? former.Stall : null;
+                entry.NewestSince = former?.Floor == entry.Floor ? former.NewestSince : null;
+                (entry.Backlog, entry.Respite, entry.OverInSweep) = (former?.Backlog, former?.Respite, former?.OverInSweep);
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -388,6 +389,8 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             (Patterns, var position) = SessionSubscription.ReadingOf(record);
             Floor = record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
                 .Concat(record.Share?.ListOpen().Select(static sequence => sequence - 1) ?? []).Append(position).Min();
+            var hasOnlyRetained = record.Sent.Length > 0 && Array.TrueForAll(record.Sent, static sent => sent.IsRetained);
+            Progress = (Floor, hasOnlyRetained ? record.Sent.Min(static sent => sent.Sequence) : 0);
             SharedFilters = [.. record.Subscriptions.Where(static one => one.Qos > 0).Select(static one => one.Filter).Where(TopicFilter.IsShared)];
         }
 
@@ -407,6 +410,12 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <summary>The session needs no message of the log up to this sequence.</summary>
         public ulong Floor { get; }
+
+        /// <summary>Changes when the client gets on. The log waits for retained messages, so the oldest open one of those counts too.</summary>
+        public (ulong Floor, ulong Retained) Progress { get; }
+
+        /// <summary>The last sweep that has found too many messages; null for none.</summary>
+        public int? OverInSweep { get; set; }
 
         public int LostCount { get; set; }
 
