@@ -125,6 +125,19 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal(("first", "second"), (first.Payload, await client.TakeAsync()));
     }
 
+    [Fact]
+    public async Task An_alias_makes_no_message_too_large_for_its_client()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync());
+        using var client = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x22, .. Two(1), 0x27, .. Four(64)] });
+        await client.SubscribeAsync("~", 1);
+        foreach (var payload in (string[])["short", new('x', 56)])
+        {
+            await publisher.PublishAsync("~", payload);
+            Assert.Equal(payload, await client.TakeAsync());
+        }
+    }
+
     /// <summary>v5 3.1.2-26 3.3.2-7 3.3.2-11 3.3.2-12.</summary>
     [Fact]
     public async Task Aliases_stand_for_topics_both_ways()

@@ -12,6 +12,10 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 internal sealed class ClientOutput(ClientConnection connection, ConnectPacket connect, bool isVersion5, long maxPendingBytes)
 {
     private const int MaxAliases = 64;
+
+    /// <summary>The property, and one byte by which the length of all properties may grow.</summary>
+    private const int AliasBytes = 4;
+
     private const int StackTopicBytes = 256;
     private const int HeldOverheadBytes = 128;
     private const int MaxKeptBytes = 64 << 10;
@@ -103,7 +107,10 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
             properties.Write(Property.SubscriptionIdentifier, (uint)identifier);
         }
 
-        return _aliases is null ? Append(message, topic, flags, properties.WrittenSpan) : AppendWithAlias(message, topic, flags, properties);
+        // An alias must not make a packet longer, which might then not fit the client.
+        return _aliases is null || topic.Length < AliasBytes
+            ? Append(message, topic, flags, properties.WrittenSpan)
+            : AppendWithAlias(message, topic, flags, properties);
     }
 
     /// <summary>Queues an acknowledgement; true if the caller owes a <see cref="Flush"/>.</summary>
