@@ -44,6 +44,29 @@ public sealed class GoodbyeTests(SharedServer server)
         Assert.Equal("no will", await watcher.TakeAsync());
     }
 
+    /// <summary>A server that wakes up finds each CONNECT before the goodbye of the connection that it replaces.</summary>
+    [Fact]
+    public async Task A_goodbye_that_is_still_in_the_socket_counts_in_a_takeover()
+    {
+        await using var patient = new MqttServer { More = "bayou { calls { step_timeout: \"1m\" } }" };
+        using var watcher = await ConnectAsync(await patient.GetPortAsync());
+        await watcher.SubscribeAsync(_name);
+        var (process, hello) = (await patient.GetAsync(), new Hello { WillTopic = _name });
+        for (var round = 0; round < 20; round++)
+        {
+            using var next = await OpenAsync(patient.Port, version: 4);
+            using var former = await ConnectAsync(patient.Port, hello);
+            process.Freeze();
+            await next.SendAsync(new Hello { Id = hello.Id }.Encode());
+            await former.SendAsync([0xE0, 0]);
+            former.EndOutput();
+            process.Thaw();
+            await next.ExpectAsync(0x20);
+            await next.PublishAsync(_name, "no will");
+            Assert.Equal("no will", await watcher.TakeAsync());
+        }
+    }
+
     /// <summary>The watcher takes one message at a time, so that the will is still in the log when the device is back.</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_message_of_qos_0_on_the_topic_of_a_will_does_not_overtake_it(bool retains)

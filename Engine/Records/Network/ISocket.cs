@@ -13,6 +13,9 @@ public interface ISocket : IDisposable
     /// <summary>Bytes that have arrived and have not been read.</summary>
     int Available { get; }
 
+    /// <summary>Whether a read would not wait: bytes or the end have arrived, or the socket is broken or closed. Never throws.</summary>
+    bool CanRead { get; }
+
     /// <summary>Waits for bytes, and leaves them for the next read; 0 if the peer has closed.</summary>
     ValueTask<int> PeekAsync(Memory<byte> buffer, CancellationToken cancellation);
 

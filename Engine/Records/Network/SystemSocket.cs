@@ -18,6 +18,22 @@ public sealed class SystemSocket(Socket socket) : ISocket
 
     public int Available => socket.Available;
 
+    public bool CanRead
+    {
+        get
+        {
+            try
+            {
+                return socket.Poll(TimeSpan.Zero, SelectMode.SelectRead);
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // A read would fail at once.
+                return true;
+            }
+        }
+    }
+
     public ValueTask<int> PeekAsync(Memory<byte> buffer, CancellationToken cancellation) => socket.ReceiveAsync(buffer, SocketFlags.Peek, cancellation);
 
     /// <summary>Allocates nothing if the socket takes the bytes at once.</summary>

@@ -81,11 +81,23 @@ public sealed partial class ConnectionReader : IReadControl
         return Interlocked.CompareExchange(ref _departure, departure, null) ?? departure;
     }
 
-    /// <summary>Completes when all bytes that have arrived are handled, or the connection ends. Needs a <see cref="Sequel"/>, and works once.</summary>
-    internal Task WhenIdleAsync()
+    /// <summary>
+    /// Completes when all bytes that have arrived are handled, or the connection ends. Needs a <see cref="Sequel"/>, and works once. The caller limits the
+    /// wait, since a peer that is still sending may never let it end.
+    /// </summary>
+    internal async Task WhenIdleAsync()
     {
         var idle = LazyInitializer.EnsureInitialized(ref _idle, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
-        return Volatile.Read(ref _isIdle) ? Task.CompletedTask : Task.WhenAny(idle.Task, _connection.Closing);
+        if (!Volatile.Read(ref _isIdle))
+        {
+            await Task.WhenAny(idle.Task, _connection.Closing);
+        }
+
+        // The loop also looks idle while a peer's last bytes are on their way from the socket to it.
+        if (_transport.Arrived is { CanRead: true })
+        {
+            await _connection.Closing;
+        }
     }
 
     /// <summary>Counts a message that arrived.</summary>

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
+using Bayou.Records.Network;
 using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway.Transports;
@@ -9,10 +10,15 @@ namespace Bayou.Gateway.Transports;
 /// The feature of a connection whose input can be read to its end after the socket has broken. Kestrel completes its pipe with the error, and a pipe then
 /// withholds the bytes that it has: a client's last messages, and its goodbye. So the pipe is completed in the ordinary way, and the error is noted here.
 /// </summary>
-internal sealed class ArrivedInput
+internal sealed class ArrivedInput(ConnectionContext context)
 {
+    private readonly ISocket? _socket = context.FindSocket();
+
     /// <summary>How the socket has broken; null if it has not.</summary>
     public ClosedReason? Failure { get; private set; }
+
+    /// <summary>Whether the socket has unread bytes, or the peer has closed it. Any thread.</summary>
+    public bool CanRead => _socket?.CanRead == true;
 
     /// <summary>Gives a connection that was just accepted this feature.</summary>
     public static void Keep(ConnectionContext connection)
@@ -21,7 +27,7 @@ internal sealed class ArrivedInput
         if (connection.GetType().GetProperty(nameof(DefaultConnectionContext.Application)) is { CanWrite: true } side
             && side.GetValue(connection) is IDuplexPipe pipes)
         {
-            var arrived = new ArrivedInput();
+            var arrived = new ArrivedInput(connection);
             side.SetValue(connection, new Pipes(pipes.Input, new Writer(pipes.Output, arrived)));
             connection.Features.Set(arrived);
         }

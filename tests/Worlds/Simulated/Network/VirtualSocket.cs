@@ -44,7 +44,6 @@ internal sealed class VirtualSocket : ISocket
     /// <summary>Whether bytes that arrive are answered with a reset.</summary>
     public bool IsGone => _isClosed || IsBroken;
 
-    /// <summary>Whether a read has its result, which may be a failure.</summary>
     public bool CanRead => Inbound.Arrived > 0 || Inbound.HasEnded || IsGone;
 
     private Flow Inbound => _peer.Outbound;
