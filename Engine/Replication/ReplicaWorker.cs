@@ -36,7 +36,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly Queue<Replica> _unattended = new();
     private readonly EarlyVotes _earlyVotes = new();
 
-    /// <summary>Long proposals, and later ones of their replicas. They get the end of each round, so that a flood holds up no other group.</summary>
+    /// <summary>Long proposals, and later ones of their replicas. They get the end of each round, so that short tasks can overtake a flood.</summary>
     private readonly Queue<Proposal> _deferred = new();
 
     private int _isScheduled;

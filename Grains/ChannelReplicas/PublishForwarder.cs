@@ -62,7 +62,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 
     /// <summary>Appends a batch that another silo forwarded to this one as the presumed leader, and answers it. Any thread.</summary>
     public static void OnPublish(ChannelReplica channel, SiloNumber from, Publish publish) =>
-        channel.Replica.Post(new WorkerAction(worker => _ = AnswerAsync(channel, from, publish)));
+        channel.Replica.Post(new WorkerAction(worker => _ = AnswerAsync(channel, from, publish), mayOvertake: true));
 
     /// <summary>Reads a forwarded batch. A large one stays in its frame: the parser would copy it to where each garbage collection moves it again.</summary>
     public static Publish Read(ReadOnlyMemory<byte> content)

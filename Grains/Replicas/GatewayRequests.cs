@@ -54,7 +54,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
         Say(answers, request.Number, result, channel.IsLeading ? null : channel.LeaderName);
 
         // Flush on the worker, together with the other answers of the same sync.
-        channel.Replica.Post(new WorkerAction(_ => answers.Flush()));
+        channel.Replica.Post(new WorkerAction(_ => answers.Flush(), mayOvertake: true));
     }
 
     private async Task AcknowledgeAsync(ChannelRequest request, OutboundFrames answers)
