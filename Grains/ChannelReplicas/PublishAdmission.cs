@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Replication;
@@ -22,12 +23,25 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     private readonly Dictionary<ulong, PublishOrder> _orders = [];
     private long _serverFullUntil;
     private long _accountFullUntil;
+    private long _streamFullUntil;
 
     /// <summary>Whether a batch was refused in the last minute for the limit of a server. Any thread.</summary>
     public bool FoundServerFull => services.Now < Volatile.Read(ref _serverFullUntil);
 
     /// <summary>The same for the limit of the account.</summary>
     public bool FoundAccountFull => services.Now < Volatile.Read(ref _accountFullUntil);
+
+    /// <summary>The same for <c>max_msgs</c> and <c>max_bytes</c> of a stream that discards new messages.</summary>
+    public bool FoundStreamFull => services.Now < Volatile.Read(ref _streamFullUntil);
+
+    /// <summary>As the leader: notes the verdicts on a batch. A subject that is full is left out, since programs use that limit as a lock.</summary>
+    public void OnJudged(PublishVerdict[] verdicts)
+    {
+        if (Array.Exists(verdicts, static verdict => verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes))
+        {
+            Volatile.Write(ref _streamFullUntil, services.Now + RefusalMemory.Ticks);
+        }
+    }
 
     /// <summary>As the leader: adds to <c>due</c> the batches that may be proposed now, each gateway's in the order in which they were sent.</summary>
     public void Sequence(PublishProposal batch, List<Proposal> due)

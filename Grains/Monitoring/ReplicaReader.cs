@@ -12,14 +12,19 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Describes the replicas of this silo.</summary>
 public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = null)
 {
+    private const string MakeRoom = "raise that limit, or purge a large stream or lower its limits";
+
     /// <summary>The disk costs a look at the length of each file.</summary>
     public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with
     {
         Troubles =
         [
             .. troubles?.List() ?? [],
-            .. FindRefusals(static publishes => publishes.FoundServerFull, "a server is at max_file_store or max_memory_store"),
-            .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit"),
+            .. FindRefusals(static publishes => publishes.FoundServerFull, "a server is at max_file_store or max_memory_store", MakeRoom),
+            .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit", MakeRoom),
+            .. FindRefusals(
+                static publishes => publishes.FoundStreamFull, "max_msgs or max_bytes is reached",
+                "raise that limit in the stream's settings, start its workers, or purge it"),
         ],
     };
 
@@ -38,7 +43,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
         Heard = [.. host.Services.Peers.Current.Silos.Keys.Where(IsHeard).Select(static silo => silo.Value).Order()],
     });
 
-    private ServerTrouble[] FindRefusals(Func<PublishAdmission, bool> hasRefused, string cause)
+    private ServerTrouble[] FindRefusals(Func<PublishAdmission, bool> hasRefused, string cause, string advice)
     {
         var names = host.Channels.Where(channel => hasRefused(channel.Publishes)).Select(static channel => channel.Name)
             .OrderBy(static name => name.Value, StringComparer.Ordinal).ToList();
@@ -50,7 +55,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
         var which = first.Described + (names.Count > 1 ? $" and {names.Count - 1} more have" : " has");
         return
         [
-            new($"{which} refused publishes in the last minute, since {cause}", "raise that limit, or purge a large stream or lower its limits")
+            new($"{which} refused publishes in the last minute, since {cause}", advice)
             {
                 Stream = StreamChannels.FindStream(first.Value),
             },

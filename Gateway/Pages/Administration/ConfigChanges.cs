@@ -31,7 +31,7 @@ internal static class ConfigChanges
     {
         var config = info["config"]!.AsObject();
         var differences = (changes ?? []).Where(change => !JsonNode.DeepEquals(config[change.Key], change.Value))
-            .Select(change => $"{change.Key} from {Show(change.Key, config[change.Key])} to {Show(change.Key, change.Value)}")
+            .Select(change => Describe(change.Key, config[change.Key], change.Value))
             .ToList();
         if (differences.Count == 0)
         {
@@ -51,10 +51,28 @@ internal static class ConfigChanges
     /// <summary>A number with its noun: "1 message", "2,000 messages".</summary>
     public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:n0} {noun}{(count == 1 ? "" : "s")}");
 
+    /// <summary>Shows only the entries that change in a block such as the metadata.</summary>
+    private static string Describe(string field, JsonNode? before, JsonNode? after)
+    {
+        if (before is JsonObject old && after is JsonObject next)
+        {
+            var same = new JsonObject(old.Where(one => JsonNode.DeepEquals(one.Value, next[one.Key]))
+                .Select(static one => KeyValuePair.Create<string, JsonNode?>(one.Key, value: null)));
+            (before, after) = (Apply(old, same), Apply(next, same));
+        }
+
+        return $"{field} from {Show(field, before)} to {Show(field, after)}";
+    }
+
     private static string Show(string field, JsonNode? value) =>
-        Durations.Contains(field) && long.TryParse(value?.ToJsonString(), CultureInfo.InvariantCulture, out var nanoseconds)
-            ? GoFormat.Duration(TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick))
-            : Show(value);
+        !long.TryParse(value?.ToJsonString(), CultureInfo.InvariantCulture, out var number) ? Show(value) : number switch
+        {
+            > 0 and < 1000 when Durations.Contains(field) => $"{value}ns",
+            _ when Durations.Contains(field) => GoFormat.Duration(TimeSpan.FromTicks(number / TimeSpan.NanosecondsPerTick)),
+            >= 1 << 30 when field == "max_bytes" => string.Create(CultureInfo.InvariantCulture, $"{number} ({number / (double)(1 << 30):0.#} GiB)"),
+            >= 1 << 20 when field == "max_bytes" => string.Create(CultureInfo.InvariantCulture, $"{number} ({number / (double)(1 << 20):0.#} MiB)"),
+            _ => Show(value),
+        };
 
     private static string Show(JsonNode? value) => value switch
     {

@@ -104,7 +104,7 @@ internal static class Troubles
             { Page = ["consumers", stuck.Stream, stuck.Name!] };
         }
 
-        if (Find(static reader => reader is { IsConsumer: true, IsStalled: true }) is [var stalled, ..] allStalled)
+        if (Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: false }) is [var stalled, ..] allStalled)
         {
             yield return new(
                 $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {(allStalled.Count > 1 ? "are" : "is")} stalled",

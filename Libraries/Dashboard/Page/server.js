@@ -25,9 +25,10 @@ export async function post(path, body) {
 }
 
 /** Shows a dialog. Gives the text of its field where it has one, true for a yes, and null for a no. */
-export function ask(question, effect, { warnings = [], confirm = "", field = "", label = "Name", value = "" } = {}) {
+export function ask(question, effect, { warnings = [], confirm = "", field = "", label = "Name", value = "", isError = false } = {}) {
   $("question").textContent = plain(question);
   $("effect").textContent = plain(effect);
+  $("effect").className = isError ? "trouble" : "";
   $("warnings").replaceChildren(...warnings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));
   for (const id of ["name", "words"]) {
     const box = $(id).parentElement;
@@ -50,7 +51,7 @@ export function ask(question, effect, { warnings = [], confirm = "", field = "",
 }
 
 /** Says what would happen, and has it happen once that is confirmed; gives the answer if it did. With canForce, something in use can be had by force. */
-export async function act(verb, what, path, body, canForce = false) {
+export async function act(verb, what, path, body, canForce = false, warnings = []) {
   const question = `${verb} ${what}?`;
   let plan = await post(path, { ...body, dry_run: true });
   if (plan.error && canForce && plan.allowed?.includes("force")) {
@@ -59,12 +60,12 @@ export async function act(verb, what, path, body, canForce = false) {
     plan = await post(path, { ...body, dry_run: true });
   }
   if (plan.error || !plan.changed) {
-    await ask(question, plan.message ?? [plan.error, ...(plan.allowed ?? [])].join(" "));
+    await ask(question, plan.message ?? [plan.error, ...(plan.allowed ?? [])].join(" "), { isError: Boolean(plan.error) });
     return false;
   }
-  if (!await ask(question, plan.message, { warnings: plan.warnings, confirm: verb })) return false;
+  if (!await ask(question, plan.message, { warnings: [...plan.warnings ?? [], ...warnings], confirm: verb })) return false;
   const done = await post(path, body);
-  if (done.error) await ask(question, done.error);
+  if (done.error) await ask(`Failed: ${verb} ${what}`, done.error, { isError: true });
   dispatchEvent(new Event("changed"));
   return !done.error && done;
 }

@@ -9,7 +9,7 @@ const make = (tag, properties) => Object.assign(document.createElement(tag), pro
 const sizes = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, bytes: 1 };
 const times = { days: 86400e9, hours: 3600e9, minutes: 60e9, seconds: 1e9, ms: 1e6 };
 
-// `none` is the value of an empty field. A field without it must be filled.
+// `none` is the value of an empty field. A field without it cannot be emptied.
 export const ofStream = [
   { name: "subjects", label: "Subjects", isList: true },
   { name: "num_replicas", label: "Replicas" },
@@ -32,15 +32,20 @@ function fieldOf({ name, label, isList, none, units }, config) {
   const factor = Object.values(units ?? [1]).find((factor, i, all) => value <= 0 || value % factor === 0 || i === all.length - 1);
   const unit = make("select", { ariaLabel: `Unit of ${label.toLowerCase()}`, hidden: !units });
   unit.append(...Object.entries(units ?? [1]).map(([text, own]) => new Option(text, own, false, own === factor)));
+
+  // A field for numbers would drop the letters of "500MB" and the comma of "1,5" without a word.
   const input = make("input", isList ? { value: value.join(", ") } : {
-    type: "number", min: units ? 0 : 1, step: units ? "any" : 1, value: value > 0 ? value / factor : "",
-    required: none === undefined, placeholder: none === undefined ? "" : "no limit",
+    value: value > 0 ? value / factor : "",
+    pattern: `\\d+${units ? "([.]\\d+)?" : ""}${none === undefined ? "" : "|-1"}`,
+    title: units ? "A number such as 1.5, with its unit chosen beside it" : "A whole number",
+    placeholder: none === undefined ? "" : "no limit",
   });
+  input.required = none === undefined && input.value !== "";
   input.id = `setting-${name}`;
   const row = make("div");
   row.append(make("label", { textContent: label, htmlFor: input.id }), input, unit);
   row.oninput = () => {
-    config[name] = isList ? subjectsIn(input.value) : Math.round(input.value * unit.value) || (none ?? value);
+    config[name] = isList ? subjectsIn(input.value) : input.value > 0 ? Math.round(input.value * unit.value) : none ?? value;
     $("words").value = JSON.stringify(config, null, 2);
   };
   return row;
@@ -71,7 +76,7 @@ async function askWithFields(what, hint, text, fields) {
 
 /** Lets the user change a configuration, and sends the settings that differ. */
 export async function edit(what, action, body, config, fields) {
-  let [text, hint] = [JSON.stringify(config, null, 2), "Next shows what would change."];
+  let [text, hint] = [JSON.stringify(config, null, 2), "Next shows what would change. The server checks the values when you confirm that."];
   while ((text = await askWithFields(what, hint, text, fields)) !== null) {
     try {
       const wanted = JSON.parse(text);

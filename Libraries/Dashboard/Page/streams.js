@@ -14,6 +14,7 @@ const samples = 360;
 
 const known = (value, cell = value => value) => value === undefined ? { trouble: "no answer" } : cell(value);
 const span = nanoseconds => nanoseconds % 1e9 === 0 ? duration(nanoseconds / 1e9) : `${nanoseconds / 1e6} ms`;
+const failures = count => count === 1 ? "failed once" : `failed ${number(count)} times`;
 
 export const stateOf = row => row.state === "stalled" ? { trouble: "stalled" } : row.state;
 
@@ -155,6 +156,7 @@ export const stream = name => ({
         ["Sequences", state.messages > 0 && `${number(state.first_seq)} to ${number(state.last_seq)}`],
         ["Newest", state.messages > 0 && moment(state.last_ts)],
         ["Limits", limitsOf(config)],
+        ["Full", config.discard === "new" && config.max_msgs > 0 && state.messages >= config.max_msgs && "yes: new messages are refused"],
         ["When full", config.discard === "new" ? "refuses new messages" : "removes the oldest messages"],
         ["Retention", config.retention],
         ["Home", cluster?.name],
@@ -177,23 +179,24 @@ function showKeys(stream, order) {
     key.key || "(none)",
     { text: `${key.stream_seq}`, href: path("messages", "stream", stream, key.stream_seq) },
     moment(key.since),
-    key.given_up ? { trouble: "given up" } : key.num_failed > 0 ? { trouble: `failed ${number(key.num_failed)} times` } : "being handled",
+    key.given_up ? { trouble: "given up" } : key.num_failed > 0 ? { trouble: failures(key.num_failed) } : "being handled",
     key.num_held,
   ]), "No key is blocked.");
 }
 
-function showLetters(body, page) {
-  const settle = (verb, action, { sequence }) =>
-    [`${verb}…`, `dead letter ${sequence}`, () => act(verb, `dead letter ${sequence}`, `/bayou/dead_letters/${action}`, { ...body, sequences: [sequence] })];
+function showLetters(body, page, resendWarnings) {
+  const settle = (verb, action, { sequence }, warnings) => [`${verb}…`, `dead letter ${sequence}`,
+    () => act(verb, `dead letter ${sequence}`, `/bayou/dead_letters/${action}`, { ...body, sequences: [sequence] }, false, warnings)];
+  const none = page?.problem ?? "This consumer has none there. One that was sent again stays in that stream until a worker finishes it.";
   const header = (message, name) => message.headers.find(line => line.startsWith(`${name}: `))?.slice(name.length + 2);
   const reason = message => header(message, "Nats-Dead-Letter-Reason") === "terminated"
     ? ["terminated", header(message, "Bayou-Dead-Letter-Detail")].filter(Boolean).join(": ")
-    : `failed ${header(message, "Nats-Dead-Letter-Deliveries")} times`;
+    : failures(Number(header(message, "Nats-Dead-Letter-Deliveries")));
   $("dead").hidden = !page;
   $("dead-title").textContent = !page?.stored_in ? "Dead letters" : `${page.next ? "The oldest dead" : "Dead"} letters in ${page.stored_in}`;
   show($("letters"), messageHeads(true).toSpliced(2, 0, "Reason"), (page?.messages ?? []).map(message =>
     messageLine({ stream: page.stored_in }, message).toSpliced(2, 0, reason(message))
-      .with(-1, [settle("Send again", "resend", message), settle("Drop", "drop", message)])), page?.problem ?? "This consumer has none there.");
+      .with(-1, [settle("Send again", "resend", message, resendWarnings), settle("Drop", "drop", message)])), none);
 }
 
 // The last message that was seen to fail. It stays on the page after a mended client has dropped it, so that it can be sent again.
@@ -206,7 +209,8 @@ export const consumer = (stream, name) => ({
     const { info, oldest } = page;
     const [config, what] = [info.config, `${name} of ${stream}`];
     const letters = info.dead_letters && await read("/bayou/dead_letters", body).catch(failure => ({ problem: failure.message }));
-    const resendAll = () => act("Send again", `all dead letters of ${what}`, "/bayou/dead_letters/resend", { ...body, all: true });
+    const warnings = page.readers.length > 0 ? [] : ["No worker is connected. What is sent again waits for one, and cannot be dropped meanwhile."];
+    const resendAll = () => act("Send again", `all dead letters of ${what}`, "/bayou/dead_letters/resend", { ...body, all: true }, false, warnings);
     return () => {
       showDetail([["Streams", "#streams"], [stream, path("streams", stream)], name], [
         ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? Math.max(1, info.ack_floor.stream_seq))],
@@ -232,7 +236,7 @@ export const consumer = (stream, name) => ({
         ["Held behind their keys", info.order && number(info.order.num_held)],
       ]);
       showKeys(stream, info.order);
-      showLetters(body, letters);
+      showLetters(body, letters, warnings);
       $("diagnosis").hidden = false;
       $("findings").className = page.state === "stalled" ? "trouble" : "";
       $("findings").replaceChildren(...page.findings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));

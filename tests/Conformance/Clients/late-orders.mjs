@@ -133,7 +133,10 @@ await press(dialogButton("Change"));
 await page.getByText("1,000 messages").waitFor();
 await press(button("Settings…"));
 assert.equal(await page.getByLabel("Most messages", { exact: true }).inputValue(), "1000");
-await type("Greatest age", "7");
+for (const [text, isValid] of [["24h", false], ["1,5", false], ["-1", true], ["7", true]]) {
+  await type("Greatest age", text);
+  assert.equal(await page.evaluate(() => document.activeElement.checkValidity()), isValid, text);
+}
 await look("settings");
 await page.keyboard.press("Enter");
 await press(dialogButton("Change"));

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.Dashboard;
 using Bayou.Hosting;
 using Bayou.Silo;
@@ -113,6 +114,33 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         Assert.Contains("consumer billing of APP/BILLS", said, StringComparison.Ordinal);
         Assert.Contains("APP/AUDIT", said, StringComparison.Ordinal);
         await UntilAsync("cluster status", "there is no stream APP/DEAD for the dead letters of consumer billing of APP/BILLS");
+    }
+
+    [Theory]
+    [InlineData("LARGE", "max_bytes=536870912000", "to 536870912000 (500 GiB).")]
+    [InlineData("BRIEF", "max_age=30", "to 30ns.")]
+    [InlineData("NOTED", """metadata={"kept":"1","owner":"b"}""", "to {owner: b}.")]
+    public async Task PreviewOfAnEdit_ShowsASlip(string stream, string change, string shown)
+    {
+        await RunAsync($$"""stream add APP/{{stream}} --set metadata={"kept":"1","owner":"a"}""");
+        Assert.Contains(shown, await RunAsync($"stream edit APP/{stream} --set {change} --dry-run"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task FullStreamThatRefusesPublishes_NeedsAttention()
+    {
+        await RunAsync("stream add APP/ACCEPTS --max-msgs 1 --discard new");
+        await site.Client.RequestAsync("ACCEPTS", "stored"u8);
+        await site.Client.RequestAsync("ACCEPTS", "refused"u8);
+        Assert.Matches("ACCEPTS.* refused publishes", await UntilAsync("cluster status", "max_msgs or max_bytes is reached"));
+    }
+
+    [Fact]
+    public async Task ServerWithoutADisk_HasNoRowOfFreeSpace()
+    {
+        var status = JsonNode.Parse(await RunAsync("cluster status --json"))!;
+        status["silos"]![0]!["disk"]!["free"] = long.MaxValue;
+        Assert.DoesNotContain("FREE", AdminTables.Cluster(JsonElement.Parse(status.ToJsonString())), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -98,6 +98,11 @@ public sealed class TroublesTests
     public void KeyThatIsBlockedForLong_Counts_ThoughOtherKeysGoOn(int minutes, int expected) => Assert.Equal(
         expected, Troubles.OfReaders(new Census([Stream("ORDERS", 9, Shop with { BlockedFor = TimeSpan.FromMinutes(minutes) })], [])).Count());
 
+    [Fact]
+    public void ConsumerThatItsLettersStall_IsListedOnce() => Assert.Equal(
+        "dead letters wait to be stored at consumer shop of ORDERS",
+        Join(Troubles.OfReaders(new Census([Stream("ORDERS", 9, Shop with { GivenUp = 1, Idle = TimeSpan.FromHours(1) })], []))));
+
     private static CountedChannel Stream(string name, int messages, params ReaderCount[] readers) =>
         new("*" + name, name, IsStream: true, [], 3, new ChannelCount("*" + name, messages, 0, 1, (ulong)messages, readers));
 
