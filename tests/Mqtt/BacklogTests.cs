@@ -62,6 +62,21 @@ public sealed class BacklogTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_lower_limit_holds_for_a_session_that_was_found_within_the_former()
+    {
+        await LeaveAsync("$share/workers/job");
+        await PublishAsync("job", 5);
+        await ServeAsync(30);
+        await SweepAsync();
+        var process = await _server.GetAsync();
+        var file = process.Launch.Flags[1];
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace("max_waiting: 20", "max_waiting: 2", StringComparison.Ordinal));
+        process.Reload();
+        await PublishAsync("job", 3);
+        await process.WaitForLogAsync("has more than 2 messages waiting");
+    }
+
+    [Fact]
     public async Task Own_messages_do_not_pass_an_open_one()
     {
         using var bridge = await ConnectAsync(await _server.GetPortAsync(), Hello.Lasting(5));
@@ -108,6 +123,33 @@ public sealed class BacklogTests : IAsyncDisposable
         }
 
         await AssertComesAsync(client, first: 0, count: 30);
+    }
+
+    /// <summary>At any time, more messages than its limit have passed since its position was stored, and in the end their rate rises.</summary>
+    [Fact]
+    public async Task A_client_that_keeps_up_is_not_slow()
+    {
+        using var publisher = await ConnectAsync(await _server.GetPortAsync());
+        using var client = await ConnectAsync(_server.Port);
+        await client.SubscribeAsync("fast", 1);
+        await FlowAsync(OutlastStuckClientAsync(), atOnce: 3);
+        await FlowAsync(SweepAsync(), atOnce: 16);
+        await FlowAsync(SweepAsync(), atOnce: 16);
+
+        async Task FlowAsync(Task until, int atOnce)
+        {
+            while (!until.IsCompleted)
+            {
+                await publisher.SendAsync([.. Enumerable.Range(1, atOnce).SelectMany(id => publisher.EncodePublish("fast", "next", qos: 1, id))]);
+                for (var id = 1; id <= atOnce; id++)
+                {
+                    await publisher.ExpectAckAsync(PubAck, id);
+                    Assert.Equal("next", await client.TakeAsync());
+                }
+            }
+
+            await until;
+        }
     }
 
     /// <summary>The flood of QoS 0 shows that the deadline has passed, and that it still holds for what the server cannot pace.</summary>

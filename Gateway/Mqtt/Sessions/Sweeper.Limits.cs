@@ -15,7 +15,7 @@ internal sealed partial class Sweeper
     /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
     private async Task<bool> LimitAsync(Entry entry)
     {
-        if (entry.Respite is { } respite && await CountAsync(entry.Patterns, respite.After) <= respite.Count)
+        if (entry.Respite is { } respite && await CountAsync(entry.Patterns, respite.After) <= Math.Min(respite.Count, settings.Options.Mqtt.MaxWaiting))
         {
             return true;
         }
@@ -75,8 +75,10 @@ internal sealed partial class Sweeper
             return;
         }
 
-        var (max, count) = (settings.Options.Mqtt.MaxWaiting, Sum(rough.Waiting));
-        var isTooSlow = isConnected && count > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Progress, count + rough.OpenCount);
+        // A stored position is up to a sweep old, so the client may have got all newer messages long ago.
+        var count = isConnected ? Sum(await CountAsync(record, record.Position, until: _ends.Former)) : 0;
+        var max = settings.Options.Mqtt.MaxWaiting;
+        var isTooSlow = count > max && (entry.Backlog ??= new()).Grows(_sweepCount, entry.Progress, count + rough.OpenCount);
         var isLate = !isConnected || (entry.Stall ??= new()).Count(holder);
         if (!(isLate || isTooSlow) || await ConfirmAsync(entry, record, rough) is not { } load)
         {
