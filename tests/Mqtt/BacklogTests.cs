@@ -13,7 +13,17 @@ public sealed class BacklogTests : IAsyncDisposable
 {
     private const int NoLocal = 4;
 
-    private readonly MqttServer _server = new() { MoreMqtt = "max_waiting: 20" };
+    private readonly MqttServer _server = new()
+    {
+        MoreMqtt = "max_waiting: 20",
+        More = """
+            no_auth_user: anyone
+            authorization {
+              timeout: 60
+              users: [ { user: anyone, password: a }, { user: limited, password: l, permissions { subscribe { deny: "*.secret" } } } ]
+            }
+            """,
+    };
 
     private static Hello OneAtATime => new(5) { Properties = [0x21, .. Two(1)] };
 
@@ -41,6 +51,35 @@ public sealed class BacklogTests : IAsyncDisposable
         await PublishAsync(bridge, "bridge/up", 30);
         await bridge.DisconnectAsync();
         await AssertWaitsAsync(hello, first: 0, count: 5);
+    }
+
+    [Theory, InlineData("site/#"), InlineData("$share/all/site/#")]
+    public async Task Messages_that_were_always_denied_do_not_count(string filter)
+    {
+        var hello = await LeaveAsync(filter, login: ("limited", "l"));
+        await PublishAsync("site/open", 5);
+        await PublishAsync("site/secret", 30);
+        await AssertWaitsAsync(hello, first: 0, count: 5);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task Own_messages_do_not_make_a_shrinking_backlog_grow()
+    {
+        const int Count = 60;
+        using var bridge = await ConnectAsync(await _server.GetPortAsync(), OneAtATime);
+        await bridge.SubscribeAsync("bridge/#", 1 | NoLocal);
+        await PublishAsync("bridge/down", Count);
+        var (outlasting, taken) = (OutlastStuckClientAsync(), 0);
+        for (var later = 0; later < 3; later += outlasting.IsCompleted ? 1 : 0, taken++)
+        {
+            var open = await bridge.ReceiveAsync();
+            await PublishAsync(bridge, "bridge/up", 4);
+            await bridge.AckAsync(PubAck, open.Id);
+            await SweepAsync();
+        }
+
+        await outlasting;
+        await AssertComesAsync(bridge, taken, Count - taken);
     }
 
     [Theory, InlineData(5, 0), InlineData(21, 3)]
@@ -76,9 +115,13 @@ public sealed class BacklogTests : IAsyncDisposable
         await process.WaitForLogAsync("has more than 2 messages waiting");
     }
 
-    [Fact]
-    public async Task Own_messages_do_not_pass_an_open_one()
+    [Fact, Trait("Stage", "long")]
+    public async Task Own_and_denied_messages_do_not_pass_an_open_one()
     {
+        using var limited = await ConnectAsync(await _server.GetPortAsync(), OneAtATime with { Login = ("limited", "l") });
+        await limited.SubscribeAsync("site/#", 1);
+        await PublishAsync("site/open", 2);
+        await PublishAsync("site/secret", 30);
         using var bridge = await ConnectAsync(await _server.GetPortAsync(), Hello.Lasting(5));
         await bridge.SubscribeAsync("bridge/#", 1 | NoLocal);
         await PublishAsync("bridge/down", 1);
@@ -86,9 +129,10 @@ public sealed class BacklogTests : IAsyncDisposable
         await PublishAsync(bridge, "bridge/up", 30);
         await OutlastStuckClientAsync();
         await bridge.PingAsync();
+        await AssertComesAsync(limited, first: 0, count: 2);
     }
 
-    [Fact]
+    [Fact, Trait("Stage", "long")]
     public async Task The_time_of_a_member_begins_when_it_really_has_too_many()
     {
         await LeaveAsync("$share/workers/job");
@@ -103,7 +147,7 @@ public sealed class BacklogTests : IAsyncDisposable
         await AssertComesAsync(member, first: 0, count: 30);
     }
 
-    [Fact]
+    [Fact, Trait("Stage", "long")]
     public async Task A_client_that_works_through_retained_messages_is_not_stuck()
     {
         var left = 50;
@@ -126,7 +170,7 @@ public sealed class BacklogTests : IAsyncDisposable
     }
 
     /// <summary>At any time, more messages than its limit have passed since its position was stored, and in the end their rate rises.</summary>
-    [Fact]
+    [Fact, Trait("Stage", "long")]
     public async Task A_client_that_keeps_up_is_not_slow()
     {
         using var publisher = await ConnectAsync(await _server.GetPortAsync());
@@ -205,9 +249,9 @@ public sealed class BacklogTests : IAsyncDisposable
         await PublishAsync("job", count);
     }
 
-    private async Task<Hello> LeaveAsync(string filter, int options = 0)
+    private async Task<Hello> LeaveAsync(string filter, int options = 0, (string, string)? login = null)
     {
-        var hello = Hello.Lasting(5);
+        var hello = Hello.Lasting(5) with { Login = login };
         using var client = await ConnectAsync(await _server.GetPortAsync(), hello);
         await client.SubscribeAsync(filter, 1 | options);
         await client.DisconnectAsync();

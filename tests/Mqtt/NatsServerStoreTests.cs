@@ -16,7 +16,7 @@ public sealed class NatsServerStoreTests
         using var directory = new TemporaryDirectory();
         var (launch, port) = (new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] }, FreePort.Find());
         await using var first = await ServerProcess.StartAsync(launch);
-        await using var nats = new NatsClient(new NatsOpts { Url = $"nats://127.0.0.1:{launch.Port}", RequestTimeout = Timeouts.Long });
+        await using var nats = PatientNats.Open(launch.Port);
         var streams = nats.CreateJetStreamContext();
         await streams.CreateStreamAsync(new StreamConfig("$MQTT_msgs", ["$MQTT.msgs.>"]) { Retention = StreamConfigRetention.Interest });
         await streams.CreateOrUpdateConsumerAsync(
@@ -53,7 +53,7 @@ public sealed class NatsServerStoreTests
         var retained = await device.ReceiveAsync();
         Assert.Equal(("retained", 1, "old"), (retained.Payload, retained.Qos, await device.TakeAsync()));
 
-        await using var later = new NatsClient(new NatsOpts { Url = $"nats://127.0.0.1:{launch.Port}", RequestTimeout = Timeouts.Long });
+        await using var later = PatientNats.Open(launch.Port);
         await Eventually.HoldsAsync(async () => (await later.RequestAsync<string>("$JS.API.STREAM.NAMES")).Data!
             .Contains("""["$MQTT_log","$MQTT_rmsgs","$MQTT_sessions"]""", StringComparison.Ordinal));
     }

@@ -82,7 +82,7 @@ public sealed class UserTests(SharedServer server)
         foreach (var member in cluster.Servers)
         {
             // These servers ask for no login, so the name in the address proves nothing.
-            await using var client = new NatsClient($"nats://boss:x@127.0.0.1:{member.Port}");
+            await using var client = PatientNats.Open(member.Port, "boss:x@");
             await client.CreateJetStreamContext().GetStreamAsync("S");
             (await client.CreateJetStreamContext().PublishAsync("S", "x", headers: new() { ["Bayou-Sender"] = "boss" })).EnsureSuccess();
         }

@@ -311,7 +311,7 @@ internal sealed partial class Session : IDisposable
             LastId = _lastId,
             Received = _received.Count == 0 || !IsPersistent ? null : new(_received),
             Attempts = _attempts.Count == 0 ? null : new(_attempts),
-            Denied = IsPersistent && _denied.Length > 0 ? _denied : null,
+            Denied = _denied.Length > 0 ? _denied : null,
         });
     }
 

@@ -38,15 +38,9 @@ internal sealed partial class Sweeper
         };
     }
 
-    /// <summary>Tells the messages of its topics that a session passes over; null if there can be none.</summary>
-    private static Predicate<StoredMessage>? FindUnwanted(string key, SessionRecord record)
+    /// <summary>Tells a client's own messages that only subscriptions with No Local match; null if it has no such subscription.</summary>
+    private static Predicate<StoredMessage>? FindOwn(string key, SessionRecord record)
     {
-        if (record.Share is not null)
-        {
-            var (name, group) = (Encoding.UTF8.GetBytes(TopicFilter.Parse(record.ClientId)!.Group!), SharedSubscription.GroupOf(record.ClientId));
-            return message => ServedGroups.HasEither(message.Headers, name, group);
-        }
-
         if (!Array.Exists(record.Subscriptions, static one => one.NoLocal))
         {
             return null;
@@ -57,15 +51,37 @@ internal sealed partial class Sweeper
         return message => Session.IsOwn(key, message) && !isForOthers(message);
     }
 
+    /// <summary>Tells the messages of its topics that a session passes over; null if there can be none.</summary>
+    private async Task<Predicate<StoredMessage>?> FindUnwantedAsync(string key, SessionRecord record)
+    {
+        if (record.Share is null)
+        {
+            var isOwn = FindOwn(key, record);
+            return record.Denied is [_, ..] denied && MatcherOf(denied) is var isDenied ? one => isDenied(one) || isOwn?.Invoke(one) == true : isOwn;
+        }
+
+        // One member that may have everything ends the search.
+        string[]? deniedToAll = null;
+        foreach (var member in record.Share.Members.TakeWhile(_ => deniedToAll is not []))
+        {
+            var own = (await stores.Sessions.ReadAsync(member.Session)).Record?.Denied ?? [];
+            deniedToAll = [.. own.Intersect(deniedToAll ?? own, StringComparer.Ordinal)];
+        }
+
+        var (name, group) = (Encoding.UTF8.GetBytes(TopicFilter.Parse(record.ClientId)!.Group!), SharedSubscription.GroupOf(record.ClientId));
+        var isDeniedToAll = MatcherOf(deniedToAll ?? []);
+        return message => ServedGroups.HasEither(message.Headers, name, group) || isDeniedToAll(message);
+    }
+
     private static long Sum(List<Stretch> stretches) => stretches.Sum(static one => one.Count);
 
     /// <summary>Leaves only the messages that are for the session, unless the log holds too many others for it.</summary>
-    private async Task<List<Stretch>> RecountWantedAsync(string key, SessionRecord record, List<Stretch> stretches)
+    private async Task<List<Stretch>> RecountWantedAsync(List<Stretch> stretches, Predicate<StoredMessage>? isUnwanted)
     {
         var mostHeld = MaxHeldFactor * settings.Options.Mqtt.MaxWaiting;
         return Sum(stretches) > mostHeld && await RecountAsync(stretches) is var held && Sum(held) > mostHeld
             ? held
-            : await RecountAsync(stretches, FindUnwanted(key, record));
+            : await RecountAsync(stretches, isUnwanted);
     }
 
     /// <summary>Leaves out the topics that MQTT keeps from a wildcard, and any unwanted messages. Reads nothing if there can be neither.</summary>

@@ -92,7 +92,7 @@ internal sealed partial class Sweeper
                 : lastPassed is { } last ? DropPassedAsync(entry, record, last)
                 : DropOldestAsync(entry, record, load.Waiting));
         }
-        else if (Sum(load.Waiting) > max)
+        else if (Sum(load.Waiting) > max && entry.Backlog!.ReallyGrows(Sum(load.Waiting), Sum(rough.Waiting)))
         {
             await DropBacklogAsync(entry, record, load.Waiting);
         }
@@ -101,8 +101,8 @@ internal sealed partial class Sweeper
     /// <summary>Counts exactly; null if the session is within its limit after all.</summary>
     private async Task<Load?> ConfirmAsync(Entry entry, SessionRecord record, Load rough)
     {
-        var (key, end) = (entry.Session.Key, await stores.Log.ReadEndAsync());
-        var load = new Load(await RecountWantedAsync(key, record, rough.Waiting), await RecountWantedAsync(key, record, rough.Passed), rough.OpenCount);
+        var (isUnwanted, end) = (await FindUnwantedAsync(entry.Session.Key, record), await stores.Log.ReadEndAsync());
+        var load = new Load(await RecountWantedAsync(rough.Waiting, isUnwanted), await RecountWantedAsync(rough.Passed, isUnwanted), rough.OpenCount);
         var count = Math.Max(Sum(load.Waiting), load.PassedCount);
         if (count > settings.Options.Mqtt.MaxWaiting)
         {
@@ -112,7 +112,7 @@ internal sealed partial class Sweeper
         (entry.Stall, entry.Backlog, entry.OverInSweep) = (null, null, null);
         if (record.Share?.Members.All(static member => member.Server is null) == true && load.Waiting is [{ Count: 0 }] && entry.Floor == record.Position)
         {
-            // A queue group does all the work, and no member is there to move the position.
+            // None of these messages is for a member, and no member is there to move the position.
             await AbandonAsync(entry.Session, record with { Position = Math.Max(record.Position, end) });
         }
         else
@@ -310,16 +310,31 @@ internal sealed partial class Sweeper
         /// <summary>The most messages in the first half minute, which so may be that of a burst.</summary>
         private long _peak;
 
+        /// <summary>The first exact count, where that is below the rough one; null until then.</summary>
+        private long? _exact;
+
         /// <summary>Takes a sweep that finds too many messages; true if they are more than that peak.</summary>
         public bool Grows(int sweep, (ulong, ulong) progress, long count)
         {
             if (_lastSweep != sweep - 1)
             {
-                (_start, _peak) = ((sweep, progress), 0);
+                (_start, _peak, _exact) = ((sweep, progress), 0, null);
             }
 
             (_lastSweep, _peak) = (sweep, sweep - _start.Sweep < StuckSweeps ? Math.Max(_peak, count) : _peak);
             return count > _peak && progress != _start.Progress;
+        }
+
+        /// <summary>Messages that the client will not get may be all that has grown. If there are such, it gets another half minute to show that.</summary>
+        public bool ReallyGrows(long exact, long rough)
+        {
+            if (exact >= rough || exact > _exact)
+            {
+                return true;
+            }
+
+            (_start.Sweep, _exact) = (_lastSweep!.Value, _exact ?? exact);
+            return false;
         }
     }
 
