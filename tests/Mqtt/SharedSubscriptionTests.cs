@@ -13,6 +13,22 @@ public sealed class SharedSubscriptionTests(SharedServer server)
 
     private string Filter => $"$share/workers/{_topic}";
 
+    [Fact]
+    public async Task Subscribing_again_with_qos_0_loses_no_open_message()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await server.GetPortAsync());
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.SubscribeAsync(Filter, 1);
+        await publisher.PublishAsync(_topic, "open");
+        await first.ReceiveAsync();
+        await first.SubscribeAsync(Filter, 0);
+        await first.DisconnectAsync();
+        using var second = await ConnectAsync(server.Port, hello);
+        await publisher.PublishAsync(_topic, "later");
+        Assert.Equal(("open", "later"), (await second.TakeAsync(), await second.TakeAsync()));
+    }
+
     [Theory, InlineData(0), InlineData(1), InlineData(2)]
     public async Task Two_filters_with_one_share_name_each_get_every_message(int qos)
     {

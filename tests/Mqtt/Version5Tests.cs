@@ -126,6 +126,21 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
     }
 
     [Fact]
+    public async Task A_copy_that_has_waited_for_the_window_is_a_first_delivery_on_the_next_connection()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync());
+        using var first = await ConnectAsync(bayou.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await first.SubscribeAsync(_topic, 1, [0x0B, 1]);
+        await first.SubscribeAsync($"{_topic}/#", 1, [0x0B, 2]);
+        await publisher.PublishAsync(_topic, "twice");
+        await first.ReceiveAsync();
+        await first.DisconnectAsync();
+        using var second = await ConnectAsync(bayou.Port, hello);
+        Assert.Equal((true, false), ((await second.ReceiveAsync()).IsDuplicate, (await second.ReceiveAsync()).IsDuplicate));
+    }
+
+    [Fact]
     public async Task An_alias_makes_no_message_too_large_for_its_client()
     {
         using var publisher = await ConnectAsync(await bayou.GetPortAsync());
@@ -433,6 +448,8 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         await other.PublishAsync(_topic, "2");
         var job = await worker.ReceiveAsync();
         await worker.SubscribeAsync($"{_topic}/answer");
+        await worker.SubscribeAsync($"{_topic}/unrelated");
+        Assert.Equal("value", await worker.TakeAsync());
         await other.PublishAsync($"{_topic}/answer", "answer", qos: 0);
         Assert.Equal("answer", await worker.TakeAsync());
         await worker.AckAsync(PubAck, job.Id);

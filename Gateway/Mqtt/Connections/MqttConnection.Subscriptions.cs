@@ -197,7 +197,7 @@ internal sealed partial class MqttConnection
             {
                 Filter = requested.Filter,
                 Qos = Math.Min(requested.Qos, (byte)(Options.Mqtt.DowngradesQos2 ? 1 : 2)),
-                IsDowngraded = requested.Qos == 0 && reading is not null,
+                IsDowngraded = requested.Qos == 0 && former is { IsHidden: false, Record.ReadsLog: true },
                 NoLocal = requested.NoLocal || (_isBridge && !TopicFilter.IsShared(requested.Filter)),
                 RetainAsPublished = requested.RetainAsPublished || _isBridge,
                 Identifier = packet.Identifier,

@@ -326,6 +326,7 @@ internal sealed partial class Session : ILogReader
         SaveSoon();
         var record = new DeliveryRecord(_lastId, waiting.Message.Sequence, waiting.Qos, waiting.IsRetained)
         {
+            IsUnsent = true,
             Identifier = waiting.Identifiers is [var first, ..] ? first : 0,
             ShowsRetain = waiting is { ShowsRetain: true, IsRetained: false },
             Topic = waiting.IsRetained ? Checksum.Crc32C(waiting.Subject) : 0,
@@ -405,10 +406,10 @@ internal sealed partial class Session : ILogReader
         return fill?.Invoke() ?? Task.FromResult(false);
     }
 
-    /// <summary>Under the lock, while the queue waits for the window. A SUBSCRIBE without retained messages must not keep those of QoS 0 back.</summary>
+    /// <summary>Under the lock, while the queue waits for the window. A SUBSCRIBE that needs no window must not keep QoS 0 back.</summary>
     private Func<Task<bool>>? FindWayOutOfPause() => _resumeCount == 0 || _queue.Peek().Read is not null ? null
         : _retainedReads.Count == 0 ? () => Task.FromResult(EndPause())
-        : _retainedReads.GetAt(0).Value is { HasMessages: false } read ? LookAhead(read)
+        : _retainedReads.GetAt(0).Value is { MustWait: false } read ? LookAhead(read)
         : null;
 
     private Func<Task<bool>> LookAhead(RetainedRead read) => async () =>
@@ -416,15 +417,31 @@ internal sealed partial class Session : ILogReader
         var (messages, next) = await _stores.Retained.ReadAsync(read.Patterns, read.After);
         lock (_gate)
         {
-            read.HasMessages = next < read.Until || Array.Exists(messages, read.Wants);
-            if (!read.HasMessages && _retainedReads.GetValueOrDefault(read.Subscription.Record.Filter) == read)
+            read.MustWait = read.Until == ulong.MaxValue || read.Subscription.Record.ReadsLog
+                ? next < read.Until || Array.Exists(messages, read.Wants)
+                : Array.Exists(messages, message => read.Wants(message) && MayHaveOlder(message));
+            if (!read.MustWait)
             {
-                _retainedReads.Remove(read.Subscription.Record.Filter);
+                // The values go before the messages that wait for the window.
+                var waitingCount = _queue.Count;
+                QueueRetained(read, messages, next);
+                for (; waitingCount > 0; waitingCount--)
+                {
+                    _queue.Enqueue(_queue.Dequeue());
+                }
             }
         }
 
         return true;
     };
+
+    /// <summary>Under the lock: whether older messages on the topic of a retained one may wait for this session.</summary>
+    private bool MayHaveOlder(StoredMessage retained)
+    {
+        var subject = retained.EncodeSubject();
+        return Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Record.ReadsLog && one.Covers(subject))
+            || _queue.Any(waiting => waiting.Subject.AsSpan().SequenceEqual(subject));
+    }
 
     private async Task<bool> ReadAgainAsync(Delivery delivery)
     {
@@ -503,42 +520,48 @@ internal sealed partial class Session : ILogReader
 
     private async Task<bool> ReadRetainedAsync(RetainedRead read)
     {
-        var record = read.Subscription.Record;
         var (messages, next) = await _stores.Retained.ReadAsync(read.Patterns, read.After);
         lock (_gate)
         {
-            if (_retainedReads.GetValueOrDefault(record.Filter) != read)
-            {
-                // The subscription has ended, or has begun again.
-                return true;
-            }
-
-            foreach (var message in messages)
-            {
-                if (read.Wants(message) && message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
-                {
-                    Enqueue(new Waiting(message, subject)
-                    {
-                        Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
-                        IsRetained = true,
-                        Read = read,
-                        ShowsRetain = message.Payload.Length > 0 || record.RetainAsPublished,
-                        Identifiers = record.Identifier == 0 ? [] : [record.Identifier],
-                    });
-                }
-            }
-
-            if (next is { } after && after < read.Until)
-            {
-                read.After = after;
-            }
-            else
-            {
-                _retainedReads.Remove(record.Filter);
-            }
+            QueueRetained(read, messages, next);
         }
 
         return true;
+    }
+
+    /// <summary>Under the lock: takes a page of retained messages.</summary>
+    private void QueueRetained(RetainedRead read, StoredMessage[] messages, ulong? next)
+    {
+        var record = read.Subscription.Record;
+        if (_retainedReads.GetValueOrDefault(record.Filter) != read)
+        {
+            // The subscription has ended, or has begun again.
+            return;
+        }
+
+        foreach (var message in messages)
+        {
+            if (read.Wants(message) && message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
+            {
+                Enqueue(new Waiting(message, subject)
+                {
+                    Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
+                    IsRetained = true,
+                    Read = read,
+                    ShowsRetain = message.Payload.Length > 0 || record.RetainAsPublished,
+                    Identifiers = record.Identifier == 0 ? [] : [record.Identifier],
+                });
+            }
+        }
+
+        if (next is { } after && after < read.Until)
+        {
+            read.After = after;
+        }
+        else
+        {
+            _retainedReads.Remove(record.Filter);
+        }
     }
 
     private bool EndPause()
@@ -761,8 +784,8 @@ internal sealed partial class Session : ILogReader
         /// <summary>The <see cref="Until"/> of the connection on which the read has begun; null while that is not known.</summary>
         public ulong? FirstUntil => (Subject is null ? subscription.Record.RetainedUntil : null) ?? (Until == ulong.MaxValue ? null : Until);
 
-        /// <summary>Whether it may have messages to send, as a look ahead has shown.</summary>
-        public bool HasMessages { get; set; }
+        /// <summary>Whether it may have messages that wait for the window, as a look ahead has shown.</summary>
+        public bool MustWait { get; set; }
 
         /// <summary>
         /// A late read may have sent the value that an empty message clears, so it sends that too. A value that was retained while the client was away comes

@@ -94,7 +94,7 @@ internal sealed partial class Session
             }
         }
 
-        Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.Qos > 0));
+        Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.ReadsLog));
         return Task.WhenAll(members.Select(static member => member.Share.SaveAsync()));
     }
 

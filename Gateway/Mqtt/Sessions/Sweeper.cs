@@ -391,7 +391,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 .Concat(record.Share?.ListOpen().Select(static sequence => sequence - 1) ?? []).Append(position).Min();
             var hasOnlyRetained = record.Sent.Length > 0 && Array.TrueForAll(record.Sent, static sent => sent.IsRetained);
             Progress = (Floor, hasOnlyRetained ? record.Sent.Min(static sent => sent.Sequence) : 0);
-            SharedFilters = [.. record.Subscriptions.Where(static one => one.Qos > 0).Select(static one => one.Filter).Where(TopicFilter.IsShared)];
+            SharedFilters = [.. record.Subscriptions.Where(static one => one.ReadsLog).Select(static one => one.Filter).Where(TopicFilter.IsShared)];
         }
 
         /// <summary>Without its record if the client is away and has left no will, since such sessions are many.</summary>

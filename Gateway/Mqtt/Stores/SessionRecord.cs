@@ -178,7 +178,7 @@ internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Q
     /// <summary>For a retained message the checksum of its subject, by which its successor is found; otherwise 0. The subject itself may be long.</summary>
     public uint Topic { get; init; }
 
-    /// <summary>Whether a denial has withheld it before it was ever sent.</summary>
+    /// <summary>Whether it was never sent: a denial has withheld it, or it is a copy that waits for the window.</summary>
     public bool IsUnsent { get; init; }
 }
 
