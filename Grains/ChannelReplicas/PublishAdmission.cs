@@ -37,7 +37,8 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     /// <summary>As the leader: notes the verdicts on a batch. A subject that is full is left out, since programs use that limit as a lock.</summary>
     public void OnJudged(PublishVerdict[] verdicts)
     {
-        if (Array.Exists(verdicts, static verdict => verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes))
+        if (channel.Stream is { MaxMessages: > 0 } or { MaxBytes: > 0 }
+            && Array.Exists(verdicts, static verdict => verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes))
         {
             Volatile.Write(ref _streamFullUntil, services.Now + RefusalMemory.Ticks);
         }

@@ -23,8 +23,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
             .. FindRefusals(static publishes => publishes.FoundServerFull, "a server is at max_file_store or max_memory_store", MakeRoom),
             .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit", MakeRoom),
             .. FindRefusals(
-                static publishes => publishes.FoundStreamFull, "max_msgs or max_bytes is reached",
-                "raise that limit in the stream's settings, start its workers, or purge it"),
+                static publishes => publishes.FoundStreamFull, "max_msgs or max_bytes is reached", "raise that limit in its settings, or start its workers"),
         ],
     };
 

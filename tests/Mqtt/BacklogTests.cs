@@ -53,12 +53,12 @@ public sealed class BacklogTests : IAsyncDisposable
         await AssertWaitsAsync(hello, first: 0, count: 5);
     }
 
-    [Theory, InlineData("site/#"), InlineData("$share/all/site/#")]
+    [Theory, InlineData("$site/#"), InlineData("$share/all/$site/#")]
     public async Task Messages_that_were_always_denied_do_not_count(string filter)
     {
         var hello = await LeaveAsync(filter, login: ("limited", "l"));
-        await PublishAsync("site/open", 5);
-        await PublishAsync("site/secret", 30);
+        await PublishAsync("$site/open", 5);
+        await PublishAsync("$site/secret", 30);
         await AssertWaitsAsync(hello, first: 0, count: 5);
     }
 
@@ -194,6 +194,50 @@ public sealed class BacklogTests : IAsyncDisposable
 
             await until;
         }
+    }
+
+    [Fact]
+    public async Task A_copy_of_qos_2_is_saved_as_sent_before_it_leaves()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await _server.GetPortAsync());
+        using var first = await ConnectAsync(_server.Port, hello with { Properties = [.. hello.Properties, .. OneAtATime.Properties] });
+        await first.SubscribeAsync("copied", 2, [0x0B, 1]);
+        await first.SubscribeAsync("copied/#", 2, [0x0B, 2]);
+        await publisher.PublishAsync("copied", "twice", qos: 2);
+        await first.ReceiveAsync();
+        await first.DisconnectAsync();
+        using var second = await ConnectAsync(_server.Port, hello);
+        await second.ReceiveAsync();
+        await second.ReceiveAsync();
+        await _server.KillAndRestartAsync();
+        using var third = await ConnectAsync(_server.Port, hello);
+        Assert.All([await third.ReceiveAsync(), await third.ReceiveAsync()], static copy => Assert.True(copy.IsDuplicate));
+    }
+
+    [Fact]
+    public async Task A_retained_value_follows_an_older_delivery_that_is_yet_to_be_repeated()
+    {
+        // Another session keeps the messages in the log.
+        await LeaveAsync("+");
+        var hello = await LeaveAsync("+");
+        await PublishAsync("job", 2);
+        await PublishAsync("state", 1);
+        using var first = await ConnectAsync(_server.Port, hello);
+        for (var open = 0; open < 3; open++)
+        {
+            await first.ReceiveAsync();
+        }
+
+        await first.UnsubscribeAsync("+");
+        await first.PublishAsync("state", "new", retain: true);
+        await first.DisconnectAsync();
+        using var second = await ConnectAsync(_server.Port, hello with { Properties = [.. hello.Properties, .. OneAtATime.Properties] });
+        var job = await second.ReceiveAsync();
+        await second.SubscribeAsync("state");
+        await PublishAsync("other", 3);
+        await second.AckAsync(PubAck, job.Id);
+        Assert.Equal(("1", "0", "new"), (await second.TakeAsync(), await second.TakeAsync(), await second.TakeAsync()));
     }
 
     /// <summary>The flood of QoS 0 shows that the deadline has passed, and that it still holds for what the server cannot pace.</summary>

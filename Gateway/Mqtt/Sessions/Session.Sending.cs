@@ -222,7 +222,7 @@ internal sealed partial class Session : ILogReader
 
     /// <summary>Whether a message must not be sent twice: a first delivery with QoS 2, or one with QoS 0 of a message that was published with QoS 2.</summary>
     private static bool MustComeOnce(Waiting waiting) =>
-        waiting.Again is null && (waiting.Qos == 2 || (waiting is { Qos: 0, IsRetained: false } && MqttHeaders.ReadQos(waiting.Message.Headers) == 2));
+        waiting.IsFirst && (waiting.Qos == 2 || (waiting is { Qos: 0, IsRetained: false } && MqttHeaders.ReadQos(waiting.Message.Headers) == 2));
 
     /// <summary>Sends the waiting PUBRELs, and as many queued messages as the window takes; false if there was nothing.</summary>
     private async ValueTask<bool> TrySendQueuedAsync(List<Waiting> batch)
@@ -439,7 +439,7 @@ internal sealed partial class Session : ILogReader
     private bool MayHaveOlder(StoredMessage retained)
     {
         var subject = retained.EncodeSubject();
-        return Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Record.ReadsLog && one.Covers(subject))
+        return _resends.Count > 0 || Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Record.ReadsLog && one.Covers(subject))
             || _queue.Any(waiting => waiting.Subject.AsSpan().SequenceEqual(subject));
     }
 

@@ -25,15 +25,15 @@ internal sealed partial class Sweeper
     /// <summary>Whether this sweep has seen a topic in the log that begins with "$".</summary>
     private bool _hasDollarTopics;
 
-    /// <summary>Matches as MQTT does, where a filter that begins with a wildcard has no topics with "$".</summary>
-    private static Predicate<StoredMessage> MatcherOf(string[] patterns)
+    /// <summary>A filter that begins with a wildcard has no topics with "$", while such a denial has.</summary>
+    private static Predicate<StoredMessage> MatcherOf(string[] patterns, bool areDenials = false)
     {
         var (tree, found) = (new PatternTree<string>(), new List<string>());
         Array.ForEach(patterns, pattern => tree.Add(pattern, pattern));
         return message =>
         {
             found.Clear();
-            TopicFilter.FindMatches(tree, message.Subject, found);
+            tree.Find(message.Subject, found, skipsLeadingWildcards: !areDenials && message.Subject.StartsWith('$'));
             return found.Count > 0;
         };
     }
@@ -56,8 +56,8 @@ internal sealed partial class Sweeper
     {
         if (record.Share is null)
         {
-            var isOwn = FindOwn(key, record);
-            return record.Denied is [_, ..] denied && MatcherOf(denied) is var isDenied ? one => isDenied(one) || isOwn?.Invoke(one) == true : isOwn;
+            var (isOwn, isDenied) = (FindOwn(key, record), MatcherOf(record.Denied ?? [], areDenials: true));
+            return record.Denied is null ? isOwn : message => isDenied(message) || isOwn?.Invoke(message) == true;
         }
 
         // One member that may have everything ends the search.
@@ -69,7 +69,7 @@ internal sealed partial class Sweeper
         }
 
         var (name, group) = (Encoding.UTF8.GetBytes(TopicFilter.Parse(record.ClientId)!.Group!), SharedSubscription.GroupOf(record.ClientId));
-        var isDeniedToAll = MatcherOf(deniedToAll ?? []);
+        var isDeniedToAll = MatcherOf(deniedToAll ?? [], areDenials: true);
         return message => ServedGroups.HasEither(message.Headers, name, group) || isDeniedToAll(message);
     }
 
