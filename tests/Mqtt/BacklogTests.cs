@@ -62,6 +62,16 @@ public sealed class BacklogTests : IAsyncDisposable
         await AssertWaitsAsync(hello, first: 0, count: 5);
     }
 
+    /// <summary>A member that may have more shows that only when it is back, as after a reload that has corrected its user.</summary>
+    [Theory, InlineData("site/#"), InlineData("$share/all/site/#")]
+    public async Task Denied_messages_wait_for_a_client_that_comes_back_with_the_right(string filter)
+    {
+        var hello = await LeaveAsync(filter, login: ("limited", "l"));
+        await PublishAsync("site/secret", 30);
+        await SweepAsync();
+        await AssertWaitsAsync(hello with { Login = null }, first: 0, count: 30);
+    }
+
     [Fact, Trait("Stage", "long")]
     public async Task Own_messages_do_not_make_a_shrinking_backlog_grow()
     {

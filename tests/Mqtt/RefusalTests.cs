@@ -165,6 +165,19 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal("next", await watcher.TakeAsync());
     }
 
+    /// <summary>A flow may pass on the properties of a message that a NATS client has sent in a batch.</summary>
+    [Fact]
+    public async Task Properties_with_the_names_of_a_batch_keep_no_message_from_its_stream()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { AllowAtomicPublish = true });
+        using var device = await ConnectAsync(server.Port, 5);
+        byte[] properties = [0x26, .. Text("Nats-Batch-Id"), .. Text("b"), 0x26, .. Text("Nats-Batch-Sequence"), .. Text("1")];
+        Assert.Equal(0, await device.PublishAsync(_name, "reading", properties: properties));
+        await stream.RefreshAsync();
+        Assert.Equal(1, stream.Info.State.Messages);
+    }
+
     [Fact]
     public async Task A_refused_message_of_qos_0_harms_no_other()
     {

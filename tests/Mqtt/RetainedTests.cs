@@ -11,6 +11,31 @@ public sealed class RetainedTests(SharedServer server)
 {
     private readonly string _name = UniqueName.Next("name");
 
+    [Theory, InlineData(0), InlineData(1)]
+    public async Task Subscribers_end_with_the_retained_one_of_two_values_that_come_at_once(int qos)
+    {
+        const int Count = 200;
+        using var one = await ConnectAsync(await server.GetPortAsync());
+        using var other = await ConnectAsync(server.Port);
+        using var early = await ConnectAsync(server.Port);
+        await early.SubscribeAsync($"{_name}/#", qos);
+        var last = new string[Count];
+        for (var round = 0; round < Count; round++)
+        {
+            var topic = $"{_name}/{round}";
+            await Task.WhenAll(one.PublishAsync(topic, $"{round} one", qos, retain: true), other.PublishAsync(topic, $"{round} other", qos, retain: true));
+            await early.TakeAsync();
+            last[round] = await early.TakeAsync();
+        }
+
+        using var late = await ConnectAsync(server.Port);
+        await late.SubscribeAsync($"{_name}/#");
+        foreach (var value in last)
+        {
+            Assert.Equal(value, await late.TakeAsync());
+        }
+    }
+
     /// <summary>Each round subscribes as soon as others have got the new value, when the stream may not have it yet.</summary>
     [Theory, InlineData("will"), InlineData("nats"), InlineData("mapping"), InlineData("mapped will")]
     public async Task A_subscription_gets_the_value_that_others_have_just_got(string way)

@@ -436,6 +436,32 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal("1", await first.TakeAsync());
     }
 
+    /// <summary>A device loses its power before it has released a message, and begins again with the same packet id.</summary>
+    [Theory, InlineData(Broker.Bayou, 4), InlineData(Broker.Bayou, 5), InlineData(Broker.Mosquitto, 5)]
+    public async Task Another_message_under_an_unreleased_packet_id_is_no_repetition(Broker broker, int version)
+    {
+        var hello = Hello.Lasting(version);
+        using var watcher = await ConnectAsync(await PortAsync(broker));
+        await watcher.SubscribeAsync(_topic, 1);
+        foreach (var (payload, flags) in (ValueTuple<string, int>[])[("before", 0), ("after", 0), ("after", 8)])
+        {
+            using var device = await ConnectAsync(await PortAsync(broker), hello);
+            await device.SendAsync(device.EncodePublish(_topic, payload, qos: 2, id: 1, flags));
+            Assert.Equal(0, await device.ExpectAckAsync(PubRec, 1));
+        }
+
+        using var back = await ConnectAsync(await PortAsync(broker), hello);
+        await back.AckAsync(PubRel, 1);
+        await back.ExpectAckAsync(PubComp, 1);
+        await back.PublishAsync(_topic, "end");
+
+        // Mosquitto passes a message on when it is released, so it drops the first.
+        foreach (var payload in (string[])[.. broker == Broker.Bayou ? ["before"] : Array.Empty<string>(), "after", "end"])
+        {
+            Assert.Equal(payload, await watcher.TakeAsync());
+        }
+    }
+
     /// <summary>A worker asks a service before it acknowledges its job.</summary>
     [Theory, MemberData(nameof(All))]
     public async Task A_subscription_at_a_full_window_gets_messages_of_qos_0(Broker broker)
@@ -454,6 +480,83 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal("answer", await worker.TakeAsync());
         await worker.AckAsync(PubAck, job.Id);
         Assert.Equal("2", await worker.TakeAsync());
+    }
+
+    /// <summary>A worker fetches its settings before it acknowledges its job.</summary>
+    [Theory, MemberData(nameof(All))]
+    public async Task A_value_of_qos_0_needs_no_window_whatever_its_subscription(Broker broker)
+    {
+        using var other = await ConnectAsync(await PortAsync(broker));
+        await other.PublishAsync($"{_topic}/settings", "value", qos: 0, retain: true);
+        using var worker = await FillWindowAsync(other, await PortAsync(broker));
+        await worker.SubscribeAsync($"{_topic}/settings", 1);
+        Assert.Equal("value", await worker.TakeAsync());
+    }
+
+    [Fact]
+    public async Task Qos_0_goes_on_when_the_subscription_ends_whose_value_waits_for_the_window()
+    {
+        using var other = await ConnectAsync(await bayou.GetPortAsync());
+        await other.PublishAsync($"{_topic}/settings", "value", retain: true);
+        using var worker = await FillWindowAsync(other, bayou.Port);
+        await worker.SubscribeAsync($"{_topic}/answer");
+        await worker.SubscribeAsync($"{_topic}/settings", 1);
+        await Task.Delay(Timeouts.Silence);
+        await worker.UnsubscribeAsync($"{_topic}/settings");
+        await other.PublishAsync($"{_topic}/answer", "answer", qos: 0);
+        Assert.Equal("answer", await worker.TakeAsync());
+    }
+
+    /// <summary>More jobs wait than a session has in memory, so the older message is still in the log.</summary>
+    [Fact]
+    public async Task A_value_of_qos_0_follows_an_older_message_that_waits_for_the_window()
+    {
+        const int Jobs = 1100;
+        using var other = await ConnectAsync(await bayou.GetPortAsync());
+        using var worker = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x21, .. Two(1)] });
+        await worker.SubscribeAsync($"{_topic}/+", 1);
+        await other.SendAsync([.. Enumerable.Range(1, Jobs).SelectMany(id => other.EncodePublish($"{_topic}/job", "job", qos: 1, id))]);
+        for (var id = 1; id <= Jobs; id++)
+        {
+            await other.ExpectAckAsync(PubAck, id);
+        }
+
+        var open = await worker.ReceiveAsync();
+        await other.PublishAsync($"{_topic}/state", "older");
+        await other.PublishAsync($"{_topic}/state", "value", qos: 0, retain: true);
+        Assert.Equal("value", await worker.TakeAsync());
+        await worker.SubscribeAsync($"{_topic}/state", 1);
+        await Task.Delay(Timeouts.Silence);
+        await worker.AckAsync(PubAck, open.Id);
+        for (var taken = 1; taken < Jobs; taken++)
+        {
+            Assert.Equal("job", await worker.TakeAsync());
+        }
+
+        Assert.Equal(("older", "value"), (await worker.TakeAsync(), await worker.TakeAsync()));
+    }
+
+    [Fact]
+    public async Task A_message_that_is_too_large_for_its_client_is_logged()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync());
+        using var small = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x27, .. Four(100)] });
+        await small.SubscribeAsync($"$share/workers/{_topic}", 1);
+        var logged = (await bayou.GetAsync()).WaitForNewLogAsync("larger than its Maximum Packet Size");
+        await publisher.PublishAsync(_topic, new('x', 100));
+        await logged;
+        Assert.True(await bayou.ReadMetricAsync("limit=\"mqtt.packet_size\"") > 0);
+    }
+
+    /// <summary>Connects a worker that has one job open and another waiting.</summary>
+    private async Task<Wire> FillWindowAsync(Wire publisher, int port)
+    {
+        var worker = await ConnectAsync(port, new Hello(5) { Properties = [0x21, .. Two(1)] });
+        await worker.SubscribeAsync(_topic, 1);
+        await publisher.PublishAsync(_topic, "1");
+        await publisher.PublishAsync(_topic, "2");
+        await worker.ReceiveAsync();
+        return worker;
     }
 
     private Task<int> PortAsync(Broker broker) => broker == Broker.Bayou ? bayou.GetPortAsync() : mosquitto.GetPortAsync();

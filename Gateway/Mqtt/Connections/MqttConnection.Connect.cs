@@ -99,7 +99,7 @@ internal sealed partial class MqttConnection
         (_fence, Sender.Refusals) = (RetainedMessages.FenceOf(fresh.Epoch), _refusals);
         (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = key, this, fresh, connect.IsCleanStart);
         _claimed = stored;
-        _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
+        _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes) { TooLarge = CountTooLargeForClient };
         Connection.PacedBytes = (2 * _output.RoomBytes) + _maxPayloadBytes;
 
         // Read the end of the log before the session exists, which could otherwise be saved without its subscriptions.

@@ -204,8 +204,8 @@ internal sealed partial class MqttConnection
             return null;
         }
 
-        uint? checksum = _isVersion5 && _session!.IsPersistent ? Checksum.Crc32C(packet.Payload, seed: Checksum.Crc32C(subject)) : null;
-        var id = _session!.Receive(packetId, checksum, packet.IsDuplicate);
+        uint? checksum = _session!.IsPersistent ? Checksum.Crc32C(packet.Payload, seed: Checksum.Crc32C(subject)) : null;
+        var id = _session.Receive(packetId, checksum, packet.IsDuplicate);
         if (_session.ReceivedCount > _maxUnreleased && id is not null)
         {
             _session.Release(packetId);
@@ -284,13 +284,13 @@ internal sealed partial class MqttConnection
         _refusals.Ticket = packet.Qos > 0 ? place : UnansweredTicket;
         if (retainsFirst)
         {
-            _account!.Stores.Retained.Add(Retainer, message.Subject, message, _fence);
+            held.Turn = _account!.Stores.Retained.AddInTurn(Retainer, message, _fence);
         }
 
         if (!isMapped && IsBirth(message.Subject))
         {
             var certificate = held with { Subject = [.. "$sparkplug.certificates."u8, .. message.Subject], Headers = MqttHeaders.Plain(0), Qos = 0, Id = [] };
-            _account!.Stores.Retained.Add(Retainer, certificate.Subject, certificate.ToMessage(Connection), _fence);
+            certificate.Turn = _account!.Stores.Retained.AddInTurn(Retainer, certificate.ToMessage(Connection), _fence);
             _held.Add(certificate with { Retains = false });
         }
 
@@ -345,7 +345,7 @@ internal sealed partial class MqttConnection
                     await _account!.Stores.Unstored.AnnounceAsync();
                 }
 
-                PublishHeld();
+                await PublishHeldAsync();
             }
 
             await WhenStoredAsync();
@@ -365,18 +365,37 @@ internal sealed partial class MqttConnection
         {
             _needsSave = false;
             _acks.Clear();
+            foreach (var held in _held)
+            {
+                _account!.Stores.Retained.Turns.End(held.Turn);
+            }
+
             _held.Clear();
             _received.Clear();
         }
     }
 
-    private void PublishHeld()
+    private async ValueTask PublishHeldAsync()
     {
+        Task? patience = null;
         foreach (var held in _held)
         {
+            if (held.Turn is { Former: { IsCompleted: false } former })
+            {
+                // The other device may be waiting for a stream that is slow, which must not hold up this one for long.
+                FlushDispatched();
+                await Task.WhenAny(former, patience ??= Task.Delay(AnswerTime, Time));
+            }
+
             Publish(held.ToMessage(Connection), held.Qos, held.Place, held.Retains, held.Id);
+            _account!.Stores.Retained.Turns.End(held.Turn);
         }
 
+        FlushDispatched();
+    }
+
+    private void FlushDispatched()
+    {
         Connection.Dispatcher.CompleteRead(Connection);
         Connection.Dispatcher.Flush();
     }
@@ -435,6 +454,9 @@ internal sealed partial class MqttConnection
     {
         /// <summary>Whether it is yet to be retained, under the subject that a mapping gives it.</summary>
         public bool Retains { get; init; }
+
+        /// <summary>Set if it is stored as a retained message before it is passed on.</summary>
+        public RetainedTurns.Turn? Turn { get; set; }
 
         public PublishedMessage ToMessage(IPublisher publisher) =>
             new() { Publisher = publisher, Subject = Subject, ReplyTo = ReplyTo, Headers = Headers, Payload = Payload };

@@ -15,6 +15,7 @@ internal sealed partial class MqttConnection
     private (int Count, byte Qos, ushort Id) _skipped;
 
     private bool _hasLoggedMisfit;
+    private bool _hasLoggedTooLarge;
 
     /// <summary>Why a message does not fit; null if it does.</summary>
     private MqttException? FindMisfit(ReadOnlySpan<byte> subject, int contentBytes) =>
@@ -38,6 +39,16 @@ internal sealed partial class MqttConnection
             JoinRound();
             var reason = misfit.Reason == ReasonCode.PacketTooLarge ? ReasonCode.ImplementationSpecificError : misfit.Reason;
             _acks.Add(new AckPacket(qos == 1 ? PacketKind.PubAck : PacketKind.PubRec, id, reason));
+        }
+    }
+
+    /// <summary>The standard has such a message dropped as if it were delivered. Any thread.</summary>
+    private void CountTooLargeForClient()
+    {
+        CountLimit("mqtt.packet_size");
+        if (!Interlocked.Exchange(ref _hasLoggedTooLarge, true))
+        {
+            LogMisfit(logger, Connection, "a message for this client is larger than its Maximum Packet Size");
         }
     }
 

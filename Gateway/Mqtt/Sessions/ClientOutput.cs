@@ -31,6 +31,9 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
 
     public ClientConnection Connection => connection;
 
+    /// <summary>Called for each message that is dropped because the client takes no packet of its size.</summary>
+    public Action? TooLarge { private get; init; }
+
     /// <summary>Whether nothing reaches the client any more. Its last packets may still be read.</summary>
     public bool IsClosed => connection.IsClosed || connection.Outbound.IsClosed;
 
@@ -108,9 +111,15 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
         }
 
         // An alias must not make a packet longer, which might then not fit the client.
-        return _aliases is null || topic.Length < AliasBytes
+        var result = _aliases is null || topic.Length < AliasBytes
             ? Append(message, topic, flags, properties.WrittenSpan)
             : AppendWithAlias(message, topic, flags, properties);
+        if (result == AppendResult.Refused && !IsClosed)
+        {
+            TooLarge?.Invoke();
+        }
+
+        return result;
     }
 
     /// <summary>Queues an acknowledgement; true if the caller owes a <see cref="Flush"/>.</summary>

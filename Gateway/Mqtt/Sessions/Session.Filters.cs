@@ -70,6 +70,9 @@ internal sealed partial class Session
         MarksOrigin = table.HasNoLocal;
         var (begun, ended) = table.TakePatternChanges();
         _stores.Log.Change(this, begun, ended, end);
+
+        // The retained messages of a subscription that has ended may have been all that kept a pause going.
+        _wake.Set();
     }
 
     /// <summary>Under the lock: all subscriptions, or if that is allowed and they are few, only the changes since, with the filters that have ended.</summary>

@@ -415,11 +415,14 @@ internal sealed partial class Session : ILogReader
     private Func<Task<bool>> LookAhead(RetainedRead read) => async () =>
     {
         var (messages, next) = await _stores.Retained.ReadAsync(read.Patterns, read.After);
+        var hasUnread = _readsLog && messages.Length > 0
+            && await _stores.Log.Stream.ScanAsync(read.Patterns, Volatile.Read(ref _read), count: 1) is { Messages: [var oldest, ..] }
+            && oldest.Sequence <= read.LogEnd;
         lock (_gate)
         {
-            read.MustWait = read.Until == ulong.MaxValue || read.Subscription.Record.ReadsLog
+            read.MustWait = read.Until == ulong.MaxValue
                 ? next < read.Until || Array.Exists(messages, read.Wants)
-                : Array.Exists(messages, message => read.Wants(message) && MayHaveOlder(message));
+                : Array.Exists(messages, message => read.Wants(message) && (read.QosOf(message) > 0 || MayHaveOlder(message, hasUnread)));
             if (!read.MustWait)
             {
                 // The values go before the messages that wait for the window.
@@ -436,11 +439,13 @@ internal sealed partial class Session : ILogReader
     };
 
     /// <summary>Under the lock: whether older messages on the topic of a retained one may wait for this session.</summary>
-    private bool MayHaveOlder(StoredMessage retained)
+    /// <param name="retained">The retained message.</param>
+    /// <param name="hasUnread">Whether the log has older messages of its filter beyond the queue. A shared subscription may have others.</param>
+    private bool MayHaveOlder(StoredMessage retained, bool hasUnread)
     {
         var subject = retained.EncodeSubject();
-        return _resends.Count > 0 || Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Record.ReadsLog && one.Covers(subject))
-            || _queue.Any(waiting => waiting.Subject.AsSpan().SequenceEqual(subject));
+        return _resends.Count > 0 || _queue.Any(waiting => waiting.Subject.AsSpan().SequenceEqual(subject)) || Array.Exists(
+            _index.FindCandidates(subject).ToArray(), one => one.Record.ReadsLog && one.Covers(subject) && (hasUnread || one.Filter.Group is not null));
     }
 
     private async Task<bool> ReadAgainAsync(Delivery delivery)
@@ -545,7 +550,7 @@ internal sealed partial class Session : ILogReader
             {
                 Enqueue(new Waiting(message, subject)
                 {
-                    Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
+                    Qos = read.QosOf(message),
                     IsRetained = true,
                     Read = read,
                     ShowsRetain = message.Payload.Length > 0 || record.RetainAsPublished,
@@ -786,6 +791,8 @@ internal sealed partial class Session : ILogReader
 
         /// <summary>Whether it may have messages that wait for the window, as a look ahead has shown.</summary>
         public bool MustWait { get; set; }
+
+        public byte QosOf(StoredMessage message) => Math.Min(subscription.Record.Qos, MqttHeaders.ReadSentQos(message.Headers));
 
         /// <summary>
         /// A late read may have sent the value that an empty message clears, so it sends that too. A value that was retained while the client was away comes

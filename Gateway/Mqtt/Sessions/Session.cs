@@ -118,7 +118,7 @@ internal sealed partial class Session : IDisposable
     /// is the same as on an earlier try that a crash has left in doubt, or whose refusal the client has missed.
     /// </summary>
     /// <param name="packetId">Its packet id.</param>
-    /// <param name="checksum">See <see cref="AttemptRecord.Checksum"/>; null if no refusal can free the packet id.</param>
+    /// <param name="checksum">See <see cref="AttemptRecord.Checksum"/>; null if the session ends with its connection.</param>
     /// <param name="isDuplicate">Whether the client says that it has sent the message before.</param>
     public long? Receive(ushort packetId, uint? checksum, bool isDuplicate)
     {
@@ -127,8 +127,9 @@ internal sealed partial class Session : IDisposable
             var former = _attempts.GetValueOrDefault(packetId);
             var isSame = former.Id != 0 && former.Checksum == checksum;
 
-            // A crash can keep a packet id in doubt although its refusal has reached the client, which then uses it for another message.
-            if (_received.TryGetValue(packetId, out var known) && (known == 0 || known != former.Id || isSame))
+            // A device that has lost its state uses an unreleased packet id for another message. So does one whose refusal a crash has left in doubt.
+            var isOther = former.Id != 0 && checksum is not null && !isSame;
+            if (_received.TryGetValue(packetId, out var known) && !isOther)
             {
                 return known == 0 ? null : known;
             }
@@ -165,7 +166,6 @@ internal sealed partial class Session : IDisposable
             if (_received.ContainsKey(packetId))
             {
                 _received[packetId] = 0;
-                _attempts.Remove(packetId);
                 SaveSoon();
             }
         }

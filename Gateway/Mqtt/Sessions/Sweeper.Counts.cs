@@ -68,9 +68,15 @@ internal sealed partial class Sweeper
             deniedToAll = [.. own.Intersect(deniedToAll ?? own, StringComparer.Ordinal)];
         }
 
-        var (name, group) = (Encoding.UTF8.GetBytes(TopicFilter.Parse(record.ClientId)!.Group!), SharedSubscription.GroupOf(record.ClientId));
-        var isDeniedToAll = MatcherOf(deniedToAll ?? [], areDenials: true);
-        return message => ServedGroups.HasEither(message.Headers, name, group) || isDeniedToAll(message);
+        var (isServed, isDeniedToAll) = (FindServed(record), MatcherOf(deniedToAll ?? [], areDenials: true));
+        return message => isServed(message) || isDeniedToAll(message);
+    }
+
+    /// <summary>Tells the messages of a shared subscription that have gone to a NATS client of its group, or to another side.</summary>
+    private static Predicate<StoredMessage> FindServed(SessionRecord share)
+    {
+        var (name, group) = (Encoding.UTF8.GetBytes(TopicFilter.Parse(share.ClientId)!.Group!), SharedSubscription.GroupOf(share.ClientId));
+        return message => ServedGroups.HasEither(message.Headers, name, group);
     }
 
     private static long Sum(List<Stretch> stretches) => stretches.Sum(static one => one.Count);

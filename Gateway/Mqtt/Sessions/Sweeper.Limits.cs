@@ -110,9 +110,11 @@ internal sealed partial class Sweeper
         }
 
         (entry.Stall, entry.Backlog, entry.OverInSweep) = (null, null, null);
-        if (record.Share?.Members.All(static member => member.Server is null) == true && load.Waiting is [{ Count: 0 }] && entry.Floor == record.Position)
+        if (record.Share?.Members.All(static member => member.Server is null) == true && load.Waiting is [{ Count: 0 }] && entry.Floor == record.Position
+            && await RecountAsync(rough.Waiting, FindServed(record)) is [{ Count: 0 }])
         {
-            // None of these messages is for a member, and no member is there to move the position.
+            // Others have got all these messages, and no member is there to move the position. Denied ones stay, since only a member that comes back shows
+            // whether its denial still holds.
             await AbandonAsync(entry.Session, record with { Position = Math.Max(record.Position, end) });
         }
         else

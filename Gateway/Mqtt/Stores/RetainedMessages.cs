@@ -62,6 +62,8 @@ internal sealed partial class RetainedMessages
     /// <summary>Held from the dispatch of a message to its <see cref="AddDispatched"/>, or a subscription that begins in between would miss both.</summary>
     public Lock DispatchGate { get; } = new();
 
+    public RetainedTurns Turns { get; } = new();
+
     /// <summary>The last sequence, which includes all that was acknowledged before the call, or dispatched in this cluster.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
 
@@ -152,6 +154,16 @@ internal sealed partial class RetainedMessages
 
         byte[] stored = [.. PrefixBytes, .. subject];
         _stream.Add(sender ?? _stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
+    }
+
+    /// <summary>As <see cref="Add"/>, for a message that subscribers get once it is stored, and then in the turn that this returns.</summary>
+    public RetainedTurns.Turn AddInTurn(StreamingConnection sender, in PublishedMessage message, string fence)
+    {
+        lock (Turns.Gate)
+        {
+            Add(sender, message.Subject, message, fence);
+            return Turns.Take(message.Subject);
+        }
     }
 
     /// <summary>As <see cref="Add"/>, for a message that subscribers have got already. A new subscription can only get it from the stream.</summary>

@@ -59,7 +59,7 @@ internal sealed record SessionRecord
     /// </summary>
     public Dictionary<ushort, long>? Received { get; init; }
 
-    /// <summary>The messages of QoS 2 of a client of version 5 that are in doubt or were refused, by their packet ids.</summary>
+    /// <summary>The client's messages of QoS 2 that it has not released, or that were refused, by their packet ids.</summary>
     public Dictionary<ushort, AttemptRecord>? Attempts { get; init; }
 
     /// <summary>The patterns that every connection of the session was denied; null for none. Their messages are not kept for it.</summary>

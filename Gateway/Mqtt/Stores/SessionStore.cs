@@ -65,7 +65,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     public int MaxRecordBytes => stream.MaxMessageBytes;
 
     /// <summary>Limit on the unreleased messages of QoS 2 of a session, which have the last third. In version 5 as many refused ones fit too.</summary>
-    public int MaxUnreleased(bool isVersion5) => Math.Max(1, stream.MaxMessageBytes / 12 / (ReceivedBytes + (isVersion5 ? 2 * AttemptBytes : 0)));
+    public int MaxUnreleased(bool isVersion5) => Math.Max(1, stream.MaxMessageBytes / 12 / (ReceivedBytes + ((isVersion5 ? 2 : 1) * AttemptBytes)));
 
     /// <summary>The bytes that a subscription takes in a record.</summary>
     public static int SizeOf(SubscriptionRecord subscription) =>

@@ -168,11 +168,11 @@ internal static class MessageProperties
 
     /// <summary>
     /// Whether a property's name may become a header. Trace headers may not, since a trace would be published without a check of permissions. Neither may the
-    /// header of republished messages, which sessions do not expect in the log.
+    /// header of republished messages, which sessions do not expect in the log, nor those of batches, with which a stream would only put a message aside.
     /// </summary>
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
         && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)
-        && !name.SequenceEqual("Nats-Stream"u8);
+        && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8);
 
     /// <summary>Whether a header is the id that the server gives a message of QoS 2, which clients do not get as a property.</summary>
     private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
