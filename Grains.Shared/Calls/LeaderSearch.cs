@@ -7,7 +7,10 @@ namespace Bayou.Grains.Shared.Calls;
 internal sealed class LeaderSearch(TimeProvider time)
 {
     private readonly long _start = time.GetTimestamp();
+    private long? _lastFailure;
     private long? _serverLost;
+    private bool _hasLostCall;
+    private bool _hasLostConnect;
     private Backoff? _backoff;
 
     private CallTimes Times => CallTimes.Of(time);
@@ -18,15 +21,21 @@ internal sealed class LeaderSearch(TimeProvider time)
 
     /// <summary>
     /// Notes a failed try, and says whether there is time for another. A call to a silent server fails only when that server is declared dead, which takes
-    /// seconds. The time for retries counts from then, or none would be left for the successor.
+    /// seconds. So does an attempt to connect to it. The time for retries counts from then, once for each, or none would be left for the successor.
     /// </summary>
     public bool HasTimeAfter(Exception failure)
     {
-        if (failure is SiloUnavailableException)
+        var now = time.GetTimestamp();
+        if (failure is SiloUnavailableException && !_hasLostCall)
         {
-            _serverLost ??= time.GetTimestamp();
+            (_serverLost, _hasLostCall) = (now, true);
+        }
+        else if (failure is OrleansMessageRejectionException && !_hasLostConnect && time.GetElapsedTime(_lastFailure ?? _start, now) >= Times.RetryTime / 2)
+        {
+            (_serverLost, _hasLostConnect) = (now, true);
         }
 
+        _lastFailure = now;
         return !IsOver(majorityIsAway: failure.IsAbsence());
     }
 

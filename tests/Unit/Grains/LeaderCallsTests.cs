@@ -55,6 +55,26 @@ public sealed class LeaderCallsTests
         Assert.Equal(2, await call);
     }
 
+    /// <summary>A machine without power refuses no connection, so Orleans rejects a call only when it gives up connecting.</summary>
+    [Theory, InlineData(1, true), InlineData(2, false)]
+    public async Task CallThatHasWaitedForAConnectionInVain_GetsItsTimeAgainOnce(int silentTries, bool isAnswered)
+    {
+        var (time, tries) = (new FakeTimeProvider(), 0);
+        var call = LeaderCalls.RetryAsync(WithoutPauses(time), TryAsync, TestContext.Current.CancellationToken);
+        Assert.Equal(isAnswered, await Record.ExceptionAsync(() => call) is null);
+
+        Task<int> TryAsync()
+        {
+            if (++tries > silentTries)
+            {
+                return Task.FromResult(tries);
+            }
+
+            time.Advance(CallTimes.Default.RetryTime);
+            return Task.FromException<int>((Exception)RuntimeHelpers.GetUninitializedObject(typeof(OrleansMessageRejectionException)));
+        }
+    }
+
     [Fact]
     public async Task CallThatMustNotRunTwice_IsRepeatedOnlyWhileItIsNotDone()
     {
