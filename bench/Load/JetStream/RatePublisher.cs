@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Bayou.Load.Logs;
 using Bayou.Load.Nats;
 using Bayou.Load.Protocol;
@@ -27,6 +28,11 @@ public sealed class RatePublisher(IReadOnlyList<ServerUrl> servers, string subje
     /// <summary>The server of the last connection.</summary>
     public ServerUrl Server => servers[_turn % servers.Count];
 
+    public bool HasStored { get; private set; }
+
+    /// <summary>Why the last connection was lost or the last publish refused.</summary>
+    public string LastFailure { get; private set; } = "The server was silent.";
+
     private TimeSpan Now => Stopwatch.GetElapsedTime(_start);
 
     private bool IsOver => _ledger.IsComplete || Now - workload.Timeout > _ledger.LastDue;
@@ -47,8 +53,9 @@ public sealed class RatePublisher(IReadOnlyList<ServerUrl> servers, string subje
                     Exchange(port, output);
                 }
             }
-            catch (LoadException)
+            catch (LoadException exception)
             {
+                LastFailure = exception.Message;
                 _turn++;
                 if (port is null)
                 {
@@ -104,10 +111,12 @@ public sealed class RatePublisher(IReadOnlyList<ServerUrl> servers, string subje
         {
             if (JetStreamPublishPort.IsAck(answer))
             {
+                HasStored = true;
                 _ledger.Acknowledge(JetStreamPublishPort.NumberOf(answer), now);
             }
             else
             {
+                LastFailure = answer.IsNoResponders ? "No stream takes publishes on this subject." : Encoding.UTF8.GetString(answer.Payload);
                 _ledger.Refuse(JetStreamPublishPort.NumberOf(answer), now);
             }
         }
