@@ -52,6 +52,11 @@ public sealed partial class GrainStateSerializer : IGrainStorageSerializer
         {
             value.WriteTo(writer);
         }
+        else if (value.TryGetProperty("$ref"u8, out _))
+        {
+            // No release stores an object twice in one row. To read it as empty would lose its content without a word.
+            throw new JsonException("The state of a grain refers to another part of itself, which no release of Bayou writes.");
+        }
         else if (value.TryGetProperty("$value"u8, out var bytes))
         {
             bytes.WriteTo(writer);

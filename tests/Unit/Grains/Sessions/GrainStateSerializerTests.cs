@@ -65,6 +65,46 @@ public sealed class GrainStateSerializerTests
         AssertReadByBoth(new EncryptionState { Fingerprint = [251, 255], Former = [[1], [], [2, 3]], Awaited = [4] });
     }
 
+    /// <summary>The names are written out, since a renamed property would pass the tests that write their own rows.</summary>
+    [Fact]
+    public void RowsWithTheNamesOfVersion040_AreReadWhole()
+    {
+        var session = Read<SessionState>("""
+            {"$id":"1","$type":"Bayou.Grains.Sessions.SessionState, Bayou.Grains","Epoch":1,"IsOpen":true,"HeartbeatInbox":"hb","ConnIdHex":"0a",
+            "Protocol":2,"PingInterval":3,"PingMaxOut":4,"Channels":{"$values":["orders"]},"AckInboxes":{"$id":"2","old":"new"},"User":"ada",
+            "Wildcards":{"$id":"3","5":{"$id":"4","Pattern":"a.*","BegunAt":6,"JoinedTo":7,"Request":{"$id":"5","Client":{"Value":"me"},"Session":{"Value":1},
+            "Inbox":"in","QueueGroup":"g","DurableName":"d","MaxInFlight":8,"AckWait":"00:00:09","StartPosition":1,"StartSequence":10,
+            "StartTimeDelta":"00:00:11","AckSecret":5}}}}
+            """);
+        var request = new SubscribeRequest
+        {
+            Client = new ClientId("me"),
+            Session = new SessionEpoch(1),
+            Inbox = "in",
+            QueueGroup = "g",
+            DurableName = "d",
+            MaxInFlight = 8,
+            AckWait = TimeSpan.FromSeconds(9),
+            StartPosition = (StartPosition)1,
+            StartSequence = 10,
+            StartTimeDelta = TimeSpan.FromSeconds(11),
+            AckSecret = 5,
+        };
+        Assert.Equal((1ul, true, "hb", "0a", "ada"), (session.Epoch, session.IsOpen, session.HeartbeatInbox, session.ConnIdHex, session.User));
+        Assert.Equal((2, 3, 4), (session.Protocol, session.PingInterval, session.PingMaxOut));
+        Assert.Equal(("orders", "new"), (Assert.Single(session.Channels), session.AckInboxes["old"]));
+        Assert.Equivalent(new WildcardSubscription { Pattern = "a.*", Request = request, BegunAt = 6, JoinedTo = 7 }, session.Wildcards[5], strict: true);
+        Assert.Equal("me", Read<ConnIdState>("""{"$id":"1","Client":"me"}""").Client);
+        Assert.Equivalent(
+            new EncryptionState { Fingerprint = [1], Former = [[2]], Awaited = [3] },
+            Read<EncryptionState>("""{"$id":"1","Fingerprint":{"$value":"AQ=="},"Former":{"$values":[{"$value":"Ag=="}]},"Awaited":{"$value":"Aw=="}}"""),
+            strict: true);
+    }
+
+    [Fact]
+    public void RowThatRefersToItself_IsRefused() => Assert.Throws<JsonException>(
+        static () => Read<SessionState>("""{"$id":"1","Wildcards":{"1":{"$id":"2","Pattern":">"},"2":{"$ref":"2"}}}"""));
+
     [Fact]
     public void EachStateOfAGrain_HasGeneratedCode()
     {
@@ -73,6 +113,8 @@ public sealed class GrainStateSerializerTests
             .Select(static one => one.ParameterType.GenericTypeArguments[0].Name);
         Assert.Equal([nameof(ConnIdState), nameof(EncryptionState), nameof(SessionState)], states.Order(StringComparer.Ordinal));
     }
+
+    private static T Read<T>(string row) => new GrainStateSerializer().Deserialize<T>(BinaryData.FromString(row));
 
     private static void AssertReadByBoth<T>(T state)
     {
