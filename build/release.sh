@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Builds what a release page needs into artifacts/release: an archive for each system, the packages, the chart, the image, a list of
-# the libraries in it (SBOM), checksums, and notes from the changelog. Records the compiler's profiles for them first. Publishes nothing.
+# the libraries in it (SBOM), checksums, and notes from the changelog. Publishes nothing.
 #
 #   build/release.sh                         all of it; needs curl, zip, helm, and Docker with buildx
 #   build/release.sh linux-x64 packages      only these parts: profile, a system, packages, chart, image, sbom
+#
+# The part `profile` records Silo/Start.mibc anew, which the other parts take as it is. The part `linux-x64` always records its counts.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
@@ -69,7 +71,7 @@ build() {
 
 (($#)) || set -- "${PARTS[@]}"
 for part; do check "$part"; done
-rm -rf "$OUT"
+[[ $* == profile ]] || rm -rf "$OUT"
 mkdir -p "$OUT"
 for part; do
   printf '== %s\n' "$part"
