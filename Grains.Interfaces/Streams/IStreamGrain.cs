@@ -152,6 +152,9 @@ public sealed record StreamStats
 
     [Id(5)] public long LastTimestamp { get; init; }
 
+    /// <summary>Whether <see cref="LastTimestamp"/> may be that of a refused batch, so that only the last message can tell its time.</summary>
+    [Id(41)] public bool IsLastTimeOfBatch { get; init; }
+
     [Id(6)] public int ConsumerCount { get; init; }
 
     /// <summary>Number of subjects that have messages.</summary>

@@ -23,7 +23,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     private readonly Dictionary<ulong, PublishOrder> _orders = [];
     private long _serverFullUntil;
     private long _accountFullUntil;
-    private long _streamFullUntil;
+    private volatile Refusal? _streamFull;
 
     /// <summary>Whether a batch was refused in the last minute for the limit of a server. Any thread.</summary>
     public bool FoundServerFull => services.Now < Volatile.Read(ref _serverFullUntil);
@@ -31,16 +31,20 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     /// <summary>The same for the limit of the account.</summary>
     public bool FoundAccountFull => services.Now < Volatile.Read(ref _accountFullUntil);
 
-    /// <summary>The same for <c>max_msgs</c> and <c>max_bytes</c> of a stream that discards new messages.</summary>
-    public bool FoundStreamFull => services.Now < Volatile.Read(ref _streamFullUntil);
+    /// <summary>The same for one limit of a stream that discards new messages, unless that limit has been changed since.</summary>
+    public bool FoundStreamFull(PublishRefusal reason) =>
+        _streamFull is { } last && last.Reason == reason && last.Limit == LimitOf(reason) && services.Now < last.Until;
 
     /// <summary>As the leader: notes the verdicts on a batch. A subject that is full is left out, since programs use that limit as a lock.</summary>
     public void OnJudged(PublishVerdict[] verdicts)
     {
-        if (channel.Stream is { MaxMessages: > 0 } or { MaxBytes: > 0 }
-            && Array.Exists(verdicts, static verdict => verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes))
+        foreach (var verdict in verdicts)
         {
-            Volatile.Write(ref _streamFullUntil, services.Now + RefusalMemory.Ticks);
+            if (LimitOf(verdict.Reason) is > 0 and var limit)
+            {
+                _streamFull = new Refusal(verdict.Reason, limit, services.Now + RefusalMemory.Ticks);
+                return;
+            }
         }
     }
 
@@ -161,4 +165,13 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             .ToArray();
         return silent.Length == 0 ? null : new ForgetOrigins { Origins = { silent } };
     }
+
+    private long LimitOf(PublishRefusal reason) => reason switch
+    {
+        PublishRefusal.TooManyMessages => channel.Stream?.MaxMessages ?? 0,
+        PublishRefusal.TooManyBytes => channel.Stream?.MaxBytes ?? 0,
+        _ => 0,
+    };
+
+    private sealed record Refusal(PublishRefusal Reason, long Limit, long Until);
 }

@@ -32,6 +32,9 @@ public sealed class ChannelStateMachine
     /// <summary>Timestamp of the last batch, Unix nanoseconds; 0 before the first.</summary>
     public long LastTimestamp { get; private set; }
 
+    /// <summary>The same for the last batch with a message, since one that is refused whole has a time too. Not saved: null until one is applied.</summary>
+    public long? LastMessageTimestamp { get; private set; }
+
     /// <summary>Messages that an operator took out are counted until they are trimmed; those that were lost are not.</summary>
     public long MessageCount => (long)(LastSequence + 1 - FirstSequence - Lost.Count - Removed.Count);
 
@@ -164,6 +167,7 @@ public sealed class ChannelStateMachine
         _recent.Add(batch);
         LastSequence = batch.LastSequence;
         LastTimestamp = batch.Timestamp;
+        LastMessageTimestamp = batch.Count > 0 ? batch.Timestamp : LastMessageTimestamp;
         Bytes += batch.AccountedBytes;
         if (batch.IsGap)
         {

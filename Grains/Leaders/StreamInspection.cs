@@ -28,7 +28,7 @@ internal static class StreamInspection
             Memory = sources is null ? null
                 : new(sources, [.. machine.Schedules.ToRecords().Select(static time => new NextFiring(time.Sequence, time.Next))]) { Cluster = host.Cluster },
         });
-        stats = WithFirstTime(stats, channel);
+        stats = WithTimes(stats, channel);
         if (question.ConsumerLimit > 0)
         {
             var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
@@ -45,7 +45,7 @@ internal static class StreamInspection
 
     /// <summary>The figures of a stream that has stopped. Only a leader knows its subjects.</summary>
     public static async Task<StreamStats> ReadStoppedAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question) =>
-        WithFirstTime(
+        WithTimes(
             await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
             {
                 Consumers = [.. StoppedInspection.ConsumersOf(machine, name: null).Skip(question.ConsumerOffset).Take(question.ConsumerLimit)],
@@ -59,7 +59,7 @@ internal static class StreamInspection
         var found = await channels[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(channels, channel =>
             channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))
             ?? channel.ReadBlank(machine => Read(host, deliveries, channel, machine, question))));
-        return [.. found.Zip(channels, static (stats, channel) => stats is null ? null : WithFirstTime(stats, channel))];
+        return [.. found.Zip(channels, static (stats, channel) => stats is null ? null : WithTimes(stats, channel))];
     }
 
     /// <summary>On the channel's worker.</summary>
@@ -78,7 +78,8 @@ internal static class StreamInspection
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
-            LastTimestamp = machine.LastTimestamp,
+            LastTimestamp = machine.LastMessageTimestamp ?? machine.LastTimestamp,
+            IsLastTimeOfBatch = machine.LastMessageTimestamp is null,
             ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
             SubjectCount = machine.MessageCount > 0 ? 1 : 0,
             RemovedCount = (long)machine.Removed.Count,
@@ -95,8 +96,12 @@ internal static class StreamInspection
     }
 
     /// <summary>May read from the disk, so not on the worker.</summary>
-    private static StreamStats WithFirstTime(StreamStats stats, ChannelReplica channel) =>
-        stats.LastSequence == 0 ? stats : stats with { FirstTimestamp = MessageLookup.Read(channel, stats.FirstSequence)?.Timestamp ?? 0 };
+    private static StreamStats WithTimes(StreamStats stats, ChannelReplica channel) => stats.LastSequence == 0 ? stats : stats with
+    {
+        FirstTimestamp = MessageLookup.Read(channel, stats.FirstSequence)?.Timestamp ?? 0,
+        LastTimestamp = (stats.IsLastTimeOfBatch ? MessageLookup.Read(channel, stats.LastSequence)?.Timestamp : null) ?? stats.LastTimestamp,
+        IsLastTimeOfBatch = false,
+    };
 
     /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
     private static StreamStats WithSubject(StreamStats stats, ReadOnlySpan<byte> subject, StreamQuestion question)

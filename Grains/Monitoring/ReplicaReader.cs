@@ -13,6 +13,7 @@ namespace Bayou.Grains.Monitoring;
 public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = null)
 {
     private const string MakeRoom = "raise that limit, or purge a large stream or lower its limits";
+    private const string MakeRoomInStream = "raise that limit in its settings or remove messages; if it is a work queue, start its workers";
 
     /// <summary>The disk costs a look at the length of each file.</summary>
     public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with
@@ -22,8 +23,8 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
             .. troubles?.List() ?? [],
             .. FindRefusals(static publishes => publishes.FoundServerFull, "a server is at max_file_store or max_memory_store", MakeRoom),
             .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit", MakeRoom),
-            .. FindRefusals(
-                static publishes => publishes.FoundStreamFull, "max_msgs or max_bytes is reached", "raise that limit in its settings, or start its workers"),
+            .. FindRefusals(static publishes => publishes.FoundStreamFull(PublishRefusal.TooManyMessages), "max_msgs is reached", MakeRoomInStream),
+            .. FindRefusals(static publishes => publishes.FoundStreamFull(PublishRefusal.TooManyBytes), "max_bytes is reached", MakeRoomInStream),
         ],
     };
 

@@ -132,7 +132,23 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         await RunAsync("stream add APP/ACCEPTS --max-msgs 1 --discard new");
         await site.Client.RequestAsync("ACCEPTS", "stored"u8);
         await site.Client.RequestAsync("ACCEPTS", "refused"u8);
-        Assert.Matches("ACCEPTS.* refused publishes", await UntilAsync("cluster status", "max_msgs or max_bytes is reached"));
+        Assert.Matches("ACCEPTS.* refused publishes", await UntilAsync("cluster status", "max_msgs is reached"));
+        await RunAsync("stream edit APP/ACCEPTS --max-msgs 2");
+        Assert.DoesNotContain("ACCEPTS has refused", await RunAsync("cluster status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task RefusedPublish_DoesNotMoveTheTimeOfTheNewestMessage()
+    {
+        await RunAsync("stream add APP/STALE");
+        await site.Client.RequestAsync("STALE", "stored"u8);
+        var before = await ReadNewestAsync();
+        await RunAsync("stream edit APP/STALE --set max_msgs_per_subject=1 --discard new --set discard_new_per_subject=true");
+        await site.Client.RequestAsync("STALE", "refused"u8);
+        Assert.Equal(before, await ReadNewestAsync());
+
+        async Task<string> ReadNewestAsync() =>
+            (await RunAsync("stream show APP/STALE --json")).Split('\n').Single(static line => line.Contains("\"last_ts\"", StringComparison.Ordinal));
     }
 
     [Fact]
