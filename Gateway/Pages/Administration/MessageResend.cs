@@ -96,7 +96,7 @@ internal sealed partial class MessageResend(IMessageAdministration messages, ICh
             throw new AdminRefusedException(
                 AdminOutcome.Refused,
                 $"Message {sequence} is a dead letter of consumer {letter.Consumer} of {letter.Stream}. Send it again from that consumer, "
-                    + "so that no other gets it, or name a subject.");
+                    + "so that no other gets it, or name a subject. The consumer's page in the dashboard can also drop it.");
         }
 
         var subject = to ?? await FindStartAsync(source, message) ?? message.Subject;

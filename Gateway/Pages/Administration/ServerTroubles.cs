@@ -47,10 +47,10 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
         var stream = key.Name != JobKey.All ? job.Key.Stream : job.Key.Kind == JobKind.ChannelMigration ? "all channels" : $"account {key.Account}";
         var (subject, advice) = job.Key.Kind switch
         {
-            JobKind.Mirror => ($"the mirror {stream}", "check that its origin exists and can be reached, and that the mirror has room"),
+            JobKind.Mirror => ($"the mirror {stream}", "create its origin if that is missing; else check that it can be reached, and that the mirror has room"),
             JobKind.Source => (
                 job.Peer is null ? $"a source of {stream}" : $"the source {job.Peer} of {stream}",
-                "check that the origin exists and can be reached, and that the stream has room"),
+                "create a missing origin, or correct its name under \"sources\" in the settings; else check the way to it, and that the stream has room"),
             JobKind.Move => ($"the move of {stream}", "check that the other cluster can be reached and has room"),
             JobKind.StreamMigration or JobKind.ChannelMigration => ($"the live migration of {stream}", "check the old server, and see \"bayou mirror status\""),
             JobKind.Outbox => ($"the outbox {stream}", "check that the hub has a stream with room for the subject, and permits it"),

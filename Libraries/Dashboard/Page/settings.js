@@ -13,9 +13,9 @@ const times = { days: 86400e9, hours: 3600e9, minutes: 60e9, seconds: 1e9, ms: 1
 export const ofStream = [
   { name: "subjects", label: "Subjects", isList: true },
   { name: "num_replicas", label: "Replicas" },
-  { name: "max_msgs", label: "Most messages", none: -1 },
+  { name: "max_msgs", label: "Most messages (max_msgs)", none: -1 },
   { name: "max_msgs_per_subject", label: "Most messages of a subject", none: -1 },
-  { name: "max_bytes", label: "Largest size", none: -1, units: sizes },
+  { name: "max_bytes", label: "Total size (max_bytes)", none: -1, units: sizes },
   { name: "max_age", label: "Greatest age", none: 0, units: times },
 ];
 
@@ -76,7 +76,7 @@ async function askWithFields(what, hint, text, fields) {
 
 /** Lets the user change a configuration, and sends the settings that differ. */
 export async function edit(what, action, body, config, fields) {
-  let [text, hint] = [JSON.stringify(config, null, 2), "Next shows what would change. The server checks the values when you confirm that."];
+  let [text, hint] = [JSON.stringify(config, null, 2), "Press Next to see what would change. The server checks the values when you confirm that."];
   while ((text = await askWithFields(what, hint, text, fields)) !== null) {
     try {
       const wanted = JSON.parse(text);

@@ -132,7 +132,7 @@ await page.getByText("changes max_msgs from -1 to 1000.").waitFor();
 await press(dialogButton("Change"));
 await page.getByText("1,000 messages").waitFor();
 await press(button("Settings…"));
-assert.equal(await page.getByLabel("Most messages", { exact: true }).inputValue(), "1000");
+assert.equal(await page.getByLabel("Most messages (max_msgs)", { exact: true }).inputValue(), "1000");
 for (const [text, isValid] of [["24h", false], ["1,5", false], ["-1", true], ["7", true]]) {
   await type("Greatest age", text);
   assert.equal(await page.evaluate(() => document.activeElement.checkValidity()), isValid, text);

@@ -92,6 +92,15 @@ public sealed class TroublesTests
         Assert.Equal(expected, Join(Troubles.OfLetters(new Census([Stream("ORDERS", 9, Shop), Stream("DEAD", 1), bills], []), oldest)));
     }
 
+    [Fact]
+    public void LettersOfSeveralConsumers_LeadToThatOfTheOldest()
+    {
+        var letter = new DeadLetterHeaders("ORDERS", "shop", 1, 0, 1, IsTerminated: false, Detail: null).AddTo([], "id");
+        var oldest = new Dictionary<string, ShownMessage>(StringComparer.Ordinal) { ["DEAD"] = new(1, default, 0, null) { Headers = letter } };
+        var census = new Census([Stream("BILLS", 9, Shop), Stream("ORDERS", 9, Shop), Stream("DEAD", 2)], []);
+        Assert.Equal(["consumers", "ORDERS", "shop"], Assert.Single(Troubles.OfLetters(census, oldest)).Page!);
+    }
+
     [Theory]
     [InlineData(9, 0)]
     [InlineData(10, 1)]
