@@ -146,7 +146,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
     {
         var changes = new QueueChanges(this, _queue, _box, _owner);
         List<Func<Crew, Random, Task>> all = [changes.PauseAsync, changes.ResetAsync, changes.RemoveAsync, changes.UpdateAsync, SplitAsync];
-        all.AddRange((_, random) => changes.StepDownAsync(random), (_, random) => SendAwayAsync(random), _operator.PublishAgainAsync);
+        all.AddRange((_, random) => StepDownAsync(changes, random), (_, random) => SendAwayAsync(random), _operator.PublishAgainAsync);
         if (!_box.IsMissing && !_isFlooded)
         {
             all.AddRange(ResendAsync, ResendAsync, _operator.DropAsync, (_, random) => changes.LimitBoxAsync(random));
@@ -160,6 +160,15 @@ public sealed class JobsWorkload(World world) : Workload(world)
         {
             await Random.Pick(chosen)(Random.Pick(_queue.Crews), new Random(Random.Next()));
         }
+    }
+
+    /// <summary>Changes a leader while letters are on their way, so that the next one tries them again.</summary>
+    private async Task StepDownAsync(QueueChanges changes, Random random)
+    {
+        await GatherAsync(random);
+        _workers.Hurry();
+        await World.WaitAsync(random.Seconds(0.001, 0.05).TotalSeconds);
+        await changes.StepDownAsync(random);
     }
 
     private Task RestoreBoxAsync(Crew crew, Random random) => _operator.RestoreBoxAsync(random, () => GatherAsync(random), _workers.Hurry);
@@ -215,6 +224,19 @@ public sealed class JobsWorkload(World world) : Workload(world)
     private async Task LookForUnseenAsync(Crew crew) => crew.MayHaveUnseenDeliveries = crew.WasReset || _site.Troubles.AreBetween(TimeSpan.Zero, World.Now)
         || (long)(await _owner.RequireAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}"))["delivered"]!["consumer_seq"]! > crew.SeenDeliveries.Count;
 
+    /// <summary>The id keeps a second try out. Only a job that was sent again or reset, or a stream that has lost its ids, explains a second letter.</summary>
+    private void ReportRepeatedLetters()
+    {
+        foreach (var crew in _queue.Crews.Where(crew => !crew.WasReset && !_queue.HasCopies && _box.Absences is []))
+        {
+            var jobs = _letters.Messages.Where(letter => letter.Headers[LetterBox.ConsumerHeader] == crew.Name).Select(letter => _queue.Find(letter.Payload));
+            foreach (var (job, count) in jobs.OfType<Job>().CountBy(static job => job).Where(static pair => pair.Value > 1))
+            {
+                Ledger.Report("job: has two letters", $"{job.Message} has {count} of {crew.Name}", job.Message);
+            }
+        }
+    }
+
     /// <summary>Waits until all jobs are accounted for, and reports those that never are.</summary>
     private async Task<bool> AuditAsync()
     {
@@ -226,6 +248,7 @@ public sealed class JobsWorkload(World world) : Workload(world)
             return complaints.Count == 0;
         });
         Ledger.Count("jobs: letters at an audit", _letters.Messages.Count);
+        ReportRepeatedLetters();
         foreach (var crew in complaints.Select(static complaint => complaint.Crew).Distinct())
         {
             var info = await _owner.CallAsync($"CONSUMER.INFO.{JobQueue.Name}.{crew.Name}");
