@@ -22,6 +22,8 @@ readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the
 export PATH="$PATH:$TOOLS/bin:$TOOLS/s3/bin"
 readonly STAGE="${1:-quick}"
 readonly SIMULATION_SEEDS=200 WORLD_SEEDS=60 # The fixed ones, from 1 on.
+readonly HAND_OVERS=tests/Mutants/HandOvers  # Faults that the worlds must notice.
+readonly MUTATED=artifacts/mutants           # Copy of the sources with these faults. It stays, so that a world can be replayed there.
 
 # Parts of `long`, each of at most 40 minutes on two cores: its name, and what it runs. Suite/Folder stands for the tests in that folder,
 # and Suite for all its others, so a new test is always in a part. A word that begins with long_ is a function.
@@ -29,6 +31,7 @@ readonly LONG_PARTS=(
   "unit        Unit Fuzz"
   "simulation  Simulation long_simulation"
   "mutants     Mutants"
+  "hand-overs  long_hand_overs"
   "worlds      long_worlds"
   "fleet       long_fleet"
   "real-worlds Worlds"
@@ -128,11 +131,22 @@ build() {
     dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary
 }
 
+weaver() { dotnet "tests/Mutants/Weaver/bin/$CONFIGURATION/net10.0/Bayou.Weaver.dll" "$@"; }
+
 # The solution leaves out the mutants, which are the core compiled once more. This only checks that their faults still fit its sources.
 weave() {
   local projects
   read -ra projects < <(sed -n 's:.*<WovenProjects>\(.*\)</WovenProjects>.*:\1:p' tests/Mutants/Mutants.csproj)
-  dotnet "tests/Mutants/Weaver/bin/$CONFIGURATION/net10.0/Bayou.Weaver.dll" tests/Mutants/Faults . "$WORK/woven" "${projects[@]}"
+  weaver tests/Mutants/Faults . "$WORK/woven" "${projects[@]}"
+}
+
+# The table of these faults in their README, the only place of their seeds. A line for each: its name, its seed, and the options of its worlds.
+hand_overs() { sed -nE 's/^\| [^|]+ \| `([a-z-]+)` \| `(--only [^`]+)` \| ([0-9]+) \|.*/\1 \3 \2/p' tests/Mutants/README.md; }
+
+# Fails if a fault does not fit the sources, or if the table names others than there are.
+weave_hand_overs() {
+  diff <(hand_overs | cut -d ' ' -f 1 | sort) <(basename -s .fault "$HAND_OVERS"/*.fault | sort) &&
+    weaver "$HAND_OVERS" . "$WORK/hand-overs" Gateway Grains Grains.Shared
 }
 
 # install <Debian package...>. What cannot be had is named, and its tests are skipped and say so.
@@ -402,6 +416,7 @@ before_landing() {
   check "Every long test is in a part" parts_are_whole
   check "Build" build Solution.sln || finish
   if [[ "$STAGE" == all ]]; then check "The mutants fit the sources" weave; else build_mutants; fi
+  check "The mutants of hand-overs fit the sources" weave_hand_overs
   wait "$installing"
   publish_server
   run_beside "$@" &
@@ -458,6 +473,45 @@ run_step() {
 
 long_simulation() { check "Simulation: ${BAYOU_SIMULATION_SEEDS:=5000} seeds" simulate "$BAYOU_SIMULATION_SEEDS"; }
 
+# The switch goes into the project that all woven ones refer to.
+build_mutated_worlds() {
+  weave_hand_overs && mv "$WORK/hand-overs/Mutation.g.cs" "$WORK" && rm -rf "$MUTATED" && mkdir -p "$MUTATED" &&
+    git ls-files -z --cached --others --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$MUTATED" &&
+    cp -R "$WORK/hand-overs/." "$MUTATED" && cp "$WORK/Mutation.g.cs" "$MUTATED/Grains.Interfaces" &&
+    build "$MUTATED/tests/Worlds" -p:RunAnalyzers=false
+}
+
+# run_mutated <mutant, or "" for none> <first seed> <number of worlds> <option...>
+run_mutated() { limited env BAYOU_MUTANT="$1" dotnet "$MUTATED/$(program_of Worlds).dll" run --first-seed "$2" --seeds "$3" "${@:4}" >"$WORK/mutated.log"; }
+
+# shown_by <mutant>: the first seed of the last run with a symptom that the mutant expects, and that symptom.
+shown_by() {
+  sed -nE 's/^ +[0-9]+ NEW (.*); seeds ([0-9]+).*/\2 \1/p' "$WORK/mutated.log" |
+    grep -F -f <(sed -n 's/^noticed by: //p' "$HAND_OVERS/$1.fault" | sed 's/ *| */\n/g') | sort -n | head -n 1
+}
+
+# is_noticed <mutant> <known seed> <option...>. Each change shifts what a seed does, so the seeds from 1 on follow the known one, some at a time.
+is_noticed() {
+  local name=$1 known=$2 batch=10 tried=0 last=0 seed symptom
+  shift 2
+  run_mutated "$name" "$known" 1 "$@"
+  until read -r seed symptom < <(shown_by "$name"); do
+    grep -q '^[1-9][0-9]* worlds, ' "$WORK/mutated.log" || { cat "$WORK/mutated.log" && return 1; }
+    ((tried < ${BAYOU_MUTANT_WORLDS:-500})) || { printf '%s lives through %d worlds.\n' "$name" "$tried" && return 1; }
+    run_mutated "$name" "$((last + 1))" "$batch" "$@"
+    last=$(sed -nE 's/^seed ([0-9]+): .*/\1/p' "$WORK/mutated.log" | tail -n 1) tried=$((tried + batch))
+  done
+  printf 'Seed %d shows it: %s\n' "$seed" "$symptom"
+  ((seed == known)) || printf 'Put this seed into tests/Mutants/README.md, in place of %d.\n' "$known"
+  run_mutated "" "$seed" 1 "$@" || { cat "$WORK/mutated.log" && printf 'That world fails without the mutant too.\n' && return 1; }
+}
+
+long_hand_overs() {
+  local row
+  check "Build of the worlds with mutants" build_mutated_worlds || return
+  while read -ra row -u 3; do check "Mutant ${row[0]}" is_noticed "${row[@]}"; done 3< <(hand_overs)
+}
+
 long_worlds() { check "Worlds: fresh seeds" run_worlds --minutes 30 --shrink; }
 
 long_fleet() { check "Worlds: 200 trucks for a week" run_worlds --seeds 1 --only TruckFleet --trucks 200 --storm 604800; }
@@ -477,6 +531,7 @@ long() {
   check "Every long test is in a part" parts_are_whole
   case "${1:-}" in
     simulation | mutants | worlds) check "Build" build "tests/${1^}" || finish ;; # These start no server.
+    hand-overs) check "Build" build tests/Mutants/Weaver || finish ;;
     fleet) check "Build" build tests/Worlds || finish ;;
     *)
       install_long

@@ -16,6 +16,7 @@ jobs:
           - unit
           - simulation
           - mutants
+          - hand-overs
           - worlds
           - fleet
           - real-worlds

@@ -76,6 +76,10 @@ public sealed class WeaverTests
         Assert.True(catalog.IndexOf("\"a\"", StringComparison.Ordinal) < catalog.IndexOf("\"b\"", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void Catalog_GivesEachNameTheNumberOfItsEdits() => Assert.Contains(
+        "\"b\" => 2,", SourceWeaver.Catalog([new Fault("a.fault", "a", "One", [], []), new Fault("b.fault", "b", "Two", [], [])]), StringComparison.Ordinal);
+
     private static Fault Parse(string name, params string[] lines) => FaultFile.Parse(name + FaultFile.Extension, lines);
 
     private static IReadOnlyDictionary<string, string> Weave(params Fault[] faults) =>

@@ -57,7 +57,7 @@ public static class SourceWeaver
         return woven;
     }
 
-    /// <summary>A class with the switch and the list of all faults.</summary>
+    /// <summary>A class with the list of all faults, and the switch. That begins with the fault that the variable BAYOU_MUTANT names.</summary>
     public static string Catalog(IReadOnlyList<Fault> faults)
     {
         ArgumentNullException.ThrowIfNull(faults);
@@ -68,7 +68,16 @@ public static class SourceWeaver
         text.AppendLine("public static class Mutation");
         text.AppendLine("{");
         text.AppendLine("    /// <summary>Number of the one that is on, as it stands in <see cref=\"All\"/>, counted from 1; 0 for none.</summary>");
-        text.AppendLine("    public static int Active { get; set; }");
+        text.AppendLine("    public static int Active { get; set; } = System.Environment.GetEnvironmentVariable(\"BAYOU_MUTANT\") switch");
+        text.AppendLine("    {");
+        text.AppendLine("        null or \"\" => 0,");
+        for (var i = 0; i < faults.Count; i++)
+        {
+            text.AppendLine(CultureInfo.InvariantCulture, $"        \"{Escape(faults[i].Name)}\" => {i + 1},");
+        }
+
+        text.AppendLine("        var other => throw new System.InvalidOperationException($\"There is no mutant {other}.\"),");
+        text.AppendLine("    };");
         text.AppendLine();
         text.AppendLine(
             "    public static System.Collections.Generic.IReadOnlyList<(string Name, string Title, string[] NoticedBy)> All { get; } = new (string, "
