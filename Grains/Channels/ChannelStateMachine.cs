@@ -35,6 +35,9 @@ public sealed class ChannelStateMachine
     /// <summary>The same for the last batch with a message, since one that is refused whole has a time too. Not saved: null until one is applied.</summary>
     public long? LastMessageTimestamp { get; private set; }
 
+    /// <summary>The time of the last message, as far as it is known without reading that message; 0 before the first.</summary>
+    public long NewestTimestamp => LastSequence == 0 ? 0 : LastMessageTimestamp ?? LastTimestamp;
+
     /// <summary>Messages that an operator took out are counted until they are trimmed; those that were lost are not.</summary>
     public long MessageCount => (long)(LastSequence + 1 - FirstSequence - Lost.Count - Removed.Count);
 

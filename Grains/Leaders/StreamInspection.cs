@@ -78,7 +78,7 @@ internal static class StreamInspection
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
-            LastTimestamp = machine.LastMessageTimestamp ?? machine.LastTimestamp,
+            LastTimestamp = machine.NewestTimestamp,
             IsLastTimeOfBatch = machine.LastMessageTimestamp is null,
             ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
             SubjectCount = machine.MessageCount > 0 ? 1 : 0,

@@ -120,7 +120,7 @@ internal sealed class ServerReplicas : IServerReplicas
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
-            LastTimestamp = machine.LastMessageTimestamp ?? machine.LastTimestamp,
+            LastTimestamp = machine.NewestTimestamp,
             ConsumerCount = machine.LastingConsumerCount + _deliveries().CountVolatileConsumers(channel.Group),
         },
         channel.IsLeading));

@@ -462,6 +462,22 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         }
     }
 
+    [Fact]
+    public async Task Another_message_under_an_unreleased_packet_id_is_no_repetition_on_the_last_connection_of_a_session()
+    {
+        var hello = Hello.Lasting(5);
+        using var watcher = await ConnectAsync(await bayou.GetPortAsync());
+        await watcher.SubscribeAsync(_topic, 1);
+        foreach (var (payload, properties) in (ValueTuple<string, byte[]>[])[("before", hello.Properties), ("after", [])])
+        {
+            using var device = await ConnectAsync(bayou.Port, hello with { Properties = properties });
+            await device.SendAsync(device.EncodePublish(_topic, payload, qos: 2, id: 1));
+            await device.ExpectAckAsync(PubRec, 1);
+            await device.PublishAsync(_topic, "next");
+            Assert.Equal((payload, "next"), (await watcher.TakeAsync(), await watcher.TakeAsync()));
+        }
+    }
+
     /// <summary>A worker asks a service before it acknowledges its job.</summary>
     [Theory, MemberData(nameof(All))]
     public async Task A_subscription_at_a_full_window_gets_messages_of_qos_0(Broker broker)

@@ -204,8 +204,7 @@ internal sealed partial class MqttConnection
             return null;
         }
 
-        uint? checksum = _session!.IsPersistent ? Checksum.Crc32C(packet.Payload, seed: Checksum.Crc32C(subject)) : null;
-        var id = _session.Receive(packetId, checksum, packet.IsDuplicate);
+        var id = _session!.Receive(packetId, Checksum.Crc32C(packet.Payload, seed: Checksum.Crc32C(subject)), packet.IsDuplicate);
         if (_session.ReceivedCount > _maxUnreleased && id is not null)
         {
             _session.Release(packetId);

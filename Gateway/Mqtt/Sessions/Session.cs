@@ -118,9 +118,9 @@ internal sealed partial class Session : IDisposable
     /// is the same as on an earlier try that a crash has left in doubt, or whose refusal the client has missed.
     /// </summary>
     /// <param name="packetId">Its packet id.</param>
-    /// <param name="checksum">See <see cref="AttemptRecord.Checksum"/>; null if the session ends with its connection.</param>
+    /// <param name="checksum">See <see cref="AttemptRecord.Checksum"/>.</param>
     /// <param name="isDuplicate">Whether the client says that it has sent the message before.</param>
-    public long? Receive(ushort packetId, uint? checksum, bool isDuplicate)
+    public long? Receive(ushort packetId, uint checksum, bool isDuplicate)
     {
         lock (_gate)
         {
@@ -128,7 +128,7 @@ internal sealed partial class Session : IDisposable
             var isSame = former.Id != 0 && former.Checksum == checksum;
 
             // A device that has lost its state uses an unreleased packet id for another message. So does one whose refusal a crash has left in doubt.
-            var isOther = former.Id != 0 && checksum is not null && !isSame;
+            var isOther = former.Id != 0 && !isSame;
             if (_received.TryGetValue(packetId, out var known) && !isOther)
             {
                 return known == 0 ? null : known;
@@ -136,9 +136,9 @@ internal sealed partial class Session : IDisposable
 
             var id = isSame && isDuplicate ? former.Id : Chance.Random.NextInt64(1, long.MaxValue);
             _attempts.Remove(packetId);
-            if (checksum is not null)
+            if (IsPersistent)
             {
-                _attempts[packetId] = new AttemptRecord(id, checksum.Value);
+                _attempts[packetId] = new AttemptRecord(id, checksum);
             }
 
             return _received[packetId] = id;

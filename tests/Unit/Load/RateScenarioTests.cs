@@ -33,9 +33,12 @@ public sealed class RateScenarioTests : IDisposable
         var context = RunContext.Of($"nats://{_listener.LocalEndpoint}", new ServerProcesses([]), new ProgressLine(isQuiet: true));
         var scenario = new RateScenario(workload, rate: 100, static crew => new JetStreamStream(crew, Settings));
 
-        // Threads of their own, so that a busy pool cannot make the server late.
-        Thread[] connections = [new(() => Serve(acknowledges)), new(() => Serve(acknowledges))];
-        Array.ForEach(connections, static thread => thread.Start());
+        // Threads of their own, so that a busy pool cannot make the server late. If one fails, so does the run.
+        for (var connection = 0; connection < 2; connection++)
+        {
+            _ = Task.Factory.StartNew(() => Serve(acknowledges), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+
         return await Task.Factory.StartNew(() => scenario.Run(context), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 

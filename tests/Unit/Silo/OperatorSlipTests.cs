@@ -140,12 +140,18 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     [Fact]
     public async Task RefusedPublish_DoesNotMoveTheTimeOfTheNewestMessage()
     {
-        await RunAsync("stream add APP/STALE");
-        await site.Client.RequestAsync("STALE", "stored"u8);
-        var before = await ReadNewestAsync();
-        await RunAsync("stream edit APP/STALE --set max_msgs_per_subject=1 --discard new --set discard_new_per_subject=true");
-        await site.Client.RequestAsync("STALE", "refused"u8);
-        Assert.Equal(before, await ReadNewestAsync());
+        await RunAsync("stream add APP/STALE --max-bytes 100 --discard new");
+        for (var stored = 0; stored < 2; stored++)
+        {
+            var before = await ReadNewestAsync();
+            await site.Client.RequestAsync("STALE", new byte[200]);
+            Assert.Equal(before, await ReadNewestAsync());
+            await site.Client.RequestAsync("STALE", "1"u8);
+            Assert.NotEqual(before, await ReadNewestAsync(), StringComparer.Ordinal);
+        }
+
+        // The other tests of this server expect no trouble.
+        await RunAsync("stream edit APP/STALE --max-bytes 1000");
 
         async Task<string> ReadNewestAsync() =>
             (await RunAsync("stream show APP/STALE --json")).Split('\n').Single(static line => line.Contains("\"last_ts\"", StringComparison.Ordinal));

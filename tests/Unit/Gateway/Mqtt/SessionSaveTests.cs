@@ -35,7 +35,7 @@ public sealed class SessionSaveTests
         // Each change gets its save and one more try. The stream answers at once, so both are over when the clock returns.
         for (ushort id = 1; id <= answers.Split(' ').Length / 2; id++)
         {
-            session.Receive(id, checksum: null, isDuplicate: false);
+            session.Receive(id, checksum: 0, isDuplicate: false);
             session.Confirm(id);
             client.Time.Advance(TimeSpan.FromSeconds(2));
             client.Time.Advance(TimeSpan.FromSeconds(2));
