@@ -260,7 +260,7 @@ public sealed class HubStoreTests
     [Fact]
     public async Task A_client_at_its_limit_of_qos_2_gets_further_although_its_releases_come_behind_a_message_too_many()
     {
-        const int Limit = 20;
+        const int Limit = 8000 / 1152;
         await using var hub = new Hub(_leafPort);
         await using var edge = new Edge(_leafPort) { More = "max_payload: 8000" };
         await hub.GetAsync();

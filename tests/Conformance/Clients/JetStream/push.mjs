@@ -10,6 +10,15 @@ async function consumer({ js, jsm }, name, settings = {}) {
   return { subject: deliver_subject, reader: await js.consumers.getPushConsumer(name, settings.durable_name ?? "p") };
 }
 
+// On a busy machine a heartbeat can be due before the first messages are read.
+async function* withoutEarlyHeartbeats(subscription, count) {
+  for await (const message of subscription) {
+    if (message.headers?.code !== 100) count--;
+    else if (count > 0) continue;
+    yield message;
+  }
+}
+
 await check({
   async durable({ js, jsm }) {
     const name = await stream({ js, jsm }, 5);
@@ -110,7 +119,7 @@ await check({
   async heartbeats_and_flow_control({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 3);
     const { subject } = await consumer({ js, jsm }, name, { idle_heartbeat: seconds(1), flow_control: true });
-    const messages = await take(nc.subscribe(subject), 5);
+    const messages = await take(withoutEarlyHeartbeats(nc.subscribe(subject), 3), 5);
     assert.deepEqual(texts(messages.slice(0, 3)), ["1", "2", "3"]);
     const beat = messages[4].headers;
     assert.deepEqual([beat.code, beat.description, beat.get("Nats-Last-Consumer"), beat.get("Nats-Last-Stream")], [100, "Idle Heartbeat", "3", "3"]);
@@ -121,7 +130,7 @@ await check({
   async heartbeats_keep_their_numbers_over_an_update({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 3);
     const { subject } = await consumer({ js, jsm }, name, { idle_heartbeat: milliseconds(200) });
-    await take(nc.subscribe(subject), 3);
+    await take(withoutEarlyHeartbeats(nc.subscribe(subject), 3), 3);
     const [{ name: durable }] = await jsm.consumers.list(name).next();
     await jsm.consumers.update(name, durable, { description: "changed" });
     const [{ headers }] = await take(nc.subscribe(subject), 1);
