@@ -73,7 +73,11 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         for (var proposal = this; proposal is not null; proposal = proposal._attached)
         {
             var verdicts = result is StoredBatch judged ? Open(VerdictCodec.Decode(judged.Verdicts.Span)) : null;
-            channel.Publishes.OnJudged(verdicts ?? []);
+            if (verdicts is not null)
+            {
+                channel.Publishes.OnJudged(verdicts);
+            }
+
             proposal._applied.TrySetResult(result is StoredBatch stored
                 ? new PublishResult(stored.FirstSequence, Error: null) { Verdicts = verdicts, NeverFits = _neverFits }
                 : new PublishResult((ulong)result, Error: null));
