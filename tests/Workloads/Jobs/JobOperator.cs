@@ -139,7 +139,7 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
         var begun = World.Now;
         await World.WaitAsync(2);
         var info = await client.InsistAsync($"STREAM.INFO.{box.Name}");
-        var isFinished = info["config"]?["subjects"] is JsonArray { Count: > 0 };
+        var isFinished = info["config"] is { } config && await IsOpenAsync(config);
         if (info.IsSuccess && !isFinished)
         {
             await DeleteBoxAsync(saved);
@@ -151,6 +151,16 @@ internal sealed class JobOperator(Workload workload, JobQueue queue, LetterBox b
         }
 
         return isFinished;
+    }
+
+    /// <summary>An unfinished stream shows all its settings. Only a change is refused, so this asks for one that changes nothing.</summary>
+    private async Task<bool> IsOpenAsync(JsonNode config)
+    {
+        var answer = new ApiAnswer(Message: null);
+        await World.EventuallyAsync(async () => !(answer = await client.CallAsync($"STREAM.UPDATE.{box.Name}", config.DeepClone())).IsPassing || IsRestoring());
+        return !IsRestoring() && answer.Error != ApiAnswer.StreamNotFound;
+
+        bool IsRestoring() => $"{answer["error"]?["description"]}".EndsWith("being restored", StringComparison.Ordinal);
     }
 
     private async Task DeleteBoxAsync(HashSet<(Job?, string?)> saved)
