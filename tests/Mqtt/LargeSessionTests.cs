@@ -73,15 +73,18 @@ public sealed class LargeSessionTests
             }
 
             var least = double.MaxValue;
-            for (var round = 0; round < 5; round++)
+            for (var round = 0; round < 10; round++)
             {
                 var before = await server.ReadMetricAsync(Allocated);
                 for (var number = 0; number < 20; number++)
                 {
                     await publisher.SendAsync(publisher.EncodePublish("entity/0", "", qos: 1, id: 1));
                     await client.SendAsync(Packet(0x82, [.. Two(1), 0, .. Text($"entity/{count++}"), 1]));
-                    await Task.WhenAll(publisher.ExpectAckAsync(PubAck, 1), client.ReadAsync());
-                    await client.ReadAsync();
+                    await publisher.ExpectAckAsync(PubAck, 1);
+
+                    // Each save lists the open deliveries, so later rounds would cost more without the ack.
+                    var (first, body) = new[] { await client.ReadAsync(), await client.ReadAsync() }.Single(static packet => packet?.First != 0x90)!.Value;
+                    await client.AckAsync(PubAck, client.Decode(first, body).Id);
                 }
 
                 least = Math.Min(least, await server.ReadMetricAsync(Allocated) - before);
