@@ -53,6 +53,9 @@ public sealed partial class Device
     /// <summary>Whether it subscribes after each connect, also if its session is present.</summary>
     public bool SubscribesAgain { get; set; }
 
+    /// <summary>Whether it reboots when it gets its next PUBREC, and so never releases that packet id.</summary>
+    public bool RebootsAtReceipt { get; set; }
+
     public bool IsLasting => Hello.SessionExpiry >= Post.LongExpiry;
 
     public bool IsReady => Client.Connection is not null && Subscriptions.AreSettled;
@@ -115,11 +118,24 @@ public sealed partial class Device
         {
             post.Message.Acknowledge(answer);
             _fleet.Ledger.Count($"mqtt: acknowledged with QoS {post.Sent.Qos}");
+            if (RebootsAtReceipt && post.Sent.Qos == 2 && World.IsStorming)
+            {
+                Reboot();
+            }
         }
         else
         {
             post.Message.Note(Name, $"gets {answer}");
         }
+    }
+
+    private void Reboot()
+    {
+        _fleet.Workload.Tell($"{Name} reboots");
+        _fleet.Ledger.Count("mqtt: reboots with an unreleased packet id");
+        RebootsAtReceipt = false;
+        Client.LoseOpen();
+        Line.Leave(Ending.Crash, _random.Seconds(0.01, 1));
     }
 
     private void OnAccepted(MqttConnection connection)

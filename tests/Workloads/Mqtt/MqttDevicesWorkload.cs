@@ -3,7 +3,7 @@ using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Mqtt;
 
-/// <summary>Devices of all kinds that send each other states and commands, change their subscriptions, and start clean. One may be at another site.</summary>
+/// <summary>Devices that send each other states and commands, change their subscriptions, reboot and start clean. One may be at another site.</summary>
 public class MqttDevicesWorkload(World world) : MqttWorkload(world)
 {
     private readonly List<string> _commands = [];
@@ -52,6 +52,7 @@ public class MqttDevicesWorkload(World world) : MqttWorkload(world)
             0 when device.Hello.SessionExpiry > 0 => ("starts clean", device.StartClean),
             1 or 2 => ($"subscribes to {filter}", () => device.Subscriptions.Add(filter)),
             3 when wanted is [var oldest, _, ..] => ($"unsubscribes from {oldest.Filter.Text}", () => device.Subscriptions.Remove(oldest)),
+            4 or 5 => ("will reboot at its next PUBREC", () => device.RebootsAtReceipt = true),
             _ => base.DrawAction(device),
         };
     }

@@ -18,6 +18,9 @@ public sealed class MqttClient(World world, string name)
     /// <summary>The acknowledgements that are held back, in their order.</summary>
     private readonly List<(PacketKind Kind, int Id)> _late = [];
 
+    /// <summary>The packet ids of QoS 2 that were open at a <see cref="LoseOpen"/>. The next messages of QoS 2 get them again.</summary>
+    private readonly Queue<int> _lostIds = new();
+
     private int _lastId;
 
     public World World => world;
@@ -63,7 +66,12 @@ public sealed class MqttClient(World world, string name)
     /// <summary>Sends a message. There must be a <see cref="Connection"/>.</summary>
     public void Publish(Publication publication)
     {
-        var id = publication.Message.Qos > 0 ? NextId() : 0;
+        var id = publication.Message.Qos switch
+        {
+            0 => 0,
+            2 when _lostIds.TryDequeue(out var lost) => lost,
+            _ => NextId(),
+        };
         if (id > 0)
         {
             _open[id] = publication;
@@ -99,6 +107,13 @@ public sealed class MqttClient(World world, string name)
     {
         _open.Clear();
         _received.Clear();
+    }
+
+    /// <summary>Forgets the messages that it was sending, as a device does that reboots. The server may still hold their packet ids.</summary>
+    public void LoseOpen()
+    {
+        _open.Where(static one => one.Value.Message.Qos == 2).ToList().ForEach(one => _lostIds.Enqueue(one.Key));
+        _open.Clear();
     }
 
     internal void OnAccepted(MqttConnection connection)
@@ -168,8 +183,8 @@ public sealed class MqttClient(World world, string name)
                 break;
             case (PacketKind.PubRec, { Message.Qos: 2, IsTaken: false } taken) when code < Reason.Failure:
                 taken.IsTaken = true;
-                connection.SendAck(PacketKind.PubRel, id);
                 taken.Answered?.Invoke(code);
+                connection.SendAck(PacketKind.PubRel, id);
                 break;
             case (PacketKind.PubAck, { Message.Qos: 1 }) or (PacketKind.PubRec, { Message.Qos: 2, IsTaken: false }):
                 _open.Remove(id, out var ended);
