@@ -7,6 +7,7 @@ using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
@@ -62,10 +63,6 @@ internal sealed partial class MqttConnection
 
     private static bool IsReserved(ReadOnlySpan<byte> subject) => subject.StartsWith(TopicNames.OwnPrefix) || SubjectRules.IsReservedForServers(subject);
 
-    /// <summary>Whether a subject is that of a Sparkplug B birth certificate: <c>spBv1.0/group/NBIRTH/node</c>, or <c>DBIRTH</c> with a device.</summary>
-    private static bool IsBirth(ReadOnlySpan<byte> subject) =>
-        subject.StartsWith("spBv1//0."u8) && (TopicFilter.Matches("*.*.NBIRTH.*"u8, subject) || TopicFilter.Matches("*.*.DBIRTH.*.*"u8, subject));
-
     private static bool IsOrdered(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, MqttHeaders.Ordered).IsEmpty;
 
     private ProtocolError OnPublish(int flags, ReadOnlySpan<byte> body)
@@ -86,7 +83,8 @@ internal sealed partial class MqttConnection
             return ProtocolError.None;
         }
 
-        var (isOrdered, isBirth) = (packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject) && _account!.Stores.Log.Stream.IsReachable, IsBirth(subject));
+        var isOrdered = packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject) && _account!.Stores.Log.Stream.IsReachable;
+        var isBirth = BirthCertificates.IsBirth(subject);
         headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
         if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
         {
@@ -286,9 +284,9 @@ internal sealed partial class MqttConnection
             held.Turn = _account!.Stores.Retained.AddInTurn(Retainer, message, _fence);
         }
 
-        if (!isMapped && IsBirth(message.Subject))
+        if (!isMapped && BirthCertificates.IsBirth(message.Subject))
         {
-            var certificate = held with { Subject = [.. "$sparkplug.certificates."u8, .. message.Subject], Headers = MqttHeaders.Plain(0), Qos = 0, Id = [] };
+            var certificate = held with { Subject = BirthCertificates.SubjectOf(message.Subject), Headers = MqttHeaders.Plain(0), Qos = 0, Id = [] };
             certificate.Turn = _account!.Stores.Retained.AddInTurn(Retainer, certificate.ToMessage(Connection), _fence);
             _held.Add(certificate with { Retains = false });
         }

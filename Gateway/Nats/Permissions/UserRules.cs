@@ -10,7 +10,7 @@ internal sealed class UserRules(UserPermissions permissions)
 
     public PublishRules Publish { get; } = new(permissions);
 
-    public SubscribeRules Subscribe { get; } = new(LongAckSubjects.AddTo(permissions.Subscribe));
+    public SubscribeRules Subscribe { get; } = new(ImpliedSubjects.AddTo(permissions.Subscribe));
 
     public ResponsePermission? Responses { get; } = permissions.Responses;
 }
@@ -19,8 +19,8 @@ internal sealed class UserRules(UserPermissions permissions)
 internal sealed class PublishRules(UserPermissions permissions)
 {
     private readonly bool _isAllAllowed = permissions.Publish.Allow.Count == 0 && permissions.Responses is null;
-    private readonly SubjectPatterns _allowed = new(LongAckSubjects.AddTo(permissions.Publish.Allow));
-    private readonly SubjectPatterns _denied = new(LongAckSubjects.AddTo(permissions.Publish.Deny));
+    private readonly SubjectPatterns _allowed = new(ImpliedSubjects.AddToAllowed(permissions.Publish.Allow));
+    private readonly SubjectPatterns _denied = new(ImpliedSubjects.AddToDenied(permissions.Publish.Deny));
 
     /// <summary>Whether every subject is allowed, so that no check is needed.</summary>
     public bool AllowAll => _isAllAllowed && _denied.IsEmpty;

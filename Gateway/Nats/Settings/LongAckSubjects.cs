@@ -33,11 +33,4 @@ internal static class LongAckSubjects
         var exact = $"{prefix}*.*.{string.Join('.', tokens)}";
         return tokens.Length == count ? [exact, exact + ".>"] : [];
     }
-
-    /// <summary>The same permissions, for both forms.</summary>
-    public static SubjectPermissions AddTo(SubjectPermissions permissions) => new() { Allow = AddTo(permissions.Allow), Deny = AddTo(permissions.Deny) };
-
-    /// <summary>The same patterns, for both forms.</summary>
-    public static IReadOnlyList<string> AddTo(IReadOnlyList<string> patterns) =>
-        [.. patterns, .. patterns.SelectMany(TranslatePattern).Except(patterns, StringComparer.Ordinal)];
 }

@@ -195,8 +195,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,
         Protocol = greeting.Proto,
         ServerPayloadBytes = greeting.MaxPayload,
-        Sent = LeafSubjects.Join(welcome.Export, LongAckSubjects.AddTo(remote.DeniedExports)),
-        Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, LongAckSubjects.AddTo(remote.DeniedImports)) },
+        Sent = LeafSubjects.Join(welcome.Export, ImpliedSubjects.AddToDenied(remote.DeniedExports)),
+        Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, ImpliedSubjects.AddToDenied(remote.DeniedImports)) },
         Forwarded = remote.Forward?.Subjects ?? [],
     };
 

@@ -102,7 +102,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
     public void Restrict(ConnectionPermissions? permissions)
     {
         var granted = permissions?.Granted ?? new UserPermissions();
-        granted = granted with { Publish = LongAckSubjects.AddTo(granted.Publish), Subscribe = LongAckSubjects.AddTo(granted.Subscribe) };
+        granted = granted with { Publish = ImpliedSubjects.AddTo(granted.Publish), Subscribe = ImpliedSubjects.AddTo(granted.Subscribe) };
         if (!_isGranted)
         {
             (Permissions, _isGranted) = (granted, true);

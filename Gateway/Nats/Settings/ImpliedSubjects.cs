@@ -1,0 +1,17 @@
+namespace Bayou.Gateway.Settings;
+
+/// <summary>Extends permissions to the subjects that the server chooses for what they name.</summary>
+internal static class ImpliedSubjects
+{
+    public static SubjectPermissions AddTo(SubjectPermissions permissions) =>
+        new() { Allow = AddToAllowed(permissions.Allow), Deny = AddToDenied(permissions.Deny) };
+
+    public static IReadOnlyList<string> AddToAllowed(IReadOnlyList<string> entries) => Join(entries, entries.SelectMany(LongAckSubjects.TranslatePattern));
+
+    /// <summary>A certificate has the payload of its birth, so who may not have or send the one may not have or send the other.</summary>
+    public static IReadOnlyList<string> AddToDenied(IReadOnlyList<string> entries) =>
+        Join(entries, entries.SelectMany(LongAckSubjects.TranslatePattern).Concat(entries.SelectMany(BirthCertificates.TranslateEntry)));
+
+    private static string[] Join(IReadOnlyList<string> entries, IEnumerable<string> implied) =>
+        [.. entries, .. implied.Except(entries, StringComparer.Ordinal)];
+}
