@@ -166,16 +166,12 @@ internal static class Troubles
 
             var problem = $"{(box.IsStream ? "stream" : "channel")} {box.Name} holds {ConfigChanges.Count(box.Count!.Messages, "dead letter")}";
             var consumers = writers[(box.IsStream, box.Name)].ToList();
-            var named = oldest?.GetValueOrDefault(box.Name) is { } letter ? consumers.Find(consumer => HasWritten(consumer, letter, box)) : null;
+            var named = oldest?.GetValueOrDefault(box.Name) is { } letter ? consumers.Find(one => (one.Stream, one.Name) == OriginOf(letter, box)) : null;
             yield return consumers switch
             {
                 _ when !box.IsStream => new(problem, "repair the subscriber, send them again, and purge the channel") { Page = ["messages", box.Name] },
-                [var only] => new(problem, $"repair the worker, then resend or drop them; see \"bayou consumer dead-letters {only.Stream} {only.Name}\"")
-                { Page = ["consumers", only.Stream, only.Name!] },
-                _ when named is not null => new(
-                    $"{problem}, the oldest from consumer {named.Name} of {named.Stream}",
-                    $"repair the worker, then resend or drop them; see \"bayou consumer dead-letters {named.Stream} {named.Name}\"")
-                { Page = ["consumers", named.Stream, named.Name!] },
+                [var only] => OfWriter(problem, only),
+                _ when named is not null => OfWriter($"{problem}, the oldest from consumer {named.Name} of {named.Stream}", named),
                 _ => new(problem, $"repair the workers, then resend or drop them; \"bayou stream messages {box.Name}\" names their consumers")
                 { Page = ["messages", "stream", box.Name] },
             };
@@ -187,14 +183,18 @@ internal static class Troubles
         }
 
         // The advice for a stray is to purge it. So a letter counts as one unless its stream has answered, and lacks that consumer.
-        bool MayBeLetter(ShownMessage message, CountedChannel box) => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
-            && ChannelKey.PrefixOf(ChannelKey.Parse(box.Name).Account) + origin.Stream is var stream
-            && (writers[(true, box.Name)].Any(consumer => HasWritten(consumer, message, box))
-                || !census.Channels.Any(channel => channel.Stream == stream && channel.Count is not null));
+        bool MayBeLetter(ShownMessage message, CountedChannel box) => OriginOf(message, box) is { } origin
+            && (writers[(true, box.Name)].Any(consumer => (consumer.Stream, consumer.Name) == origin)
+                || !census.Channels.Any(channel => channel.Stream == origin.Stream && channel.Count is not null));
 
-        static bool HasWritten(ConsumerOverview consumer, ShownMessage message, CountedChannel box) =>
+        static (string Stream, string? Consumer)? OriginOf(ShownMessage message, CountedChannel box) =>
             DeadLetterHeaders.Read(message.Headers.Span) is { } origin
-            && (consumer.Stream, consumer.Name) == (ChannelKey.PrefixOf(ChannelKey.Parse(box.Name).Account) + origin.Stream, origin.Consumer);
+                ? (ChannelKey.PrefixOf(ChannelKey.Parse(box.Name).Account) + origin.Stream, origin.Consumer)
+                : null;
+
+        static Trouble OfWriter(string problem, ConsumerOverview consumer) =>
+            new(problem, $"repair the worker, then resend or drop them; see \"bayou consumer dead-letters {consumer.Stream} {consumer.Name}\"")
+            { Page = ["consumers", consumer.Stream, consumer.Name!] };
     }
 
     /// <summary>A cluster that never had a backup is well, as on a developer's machine, unless its configuration expects one.</summary>

@@ -173,6 +173,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         var trouble = troubles.Single(static one => one.ToString().Contains("MISSPELT", StringComparison.Ordinal));
         Assert.Equal(["streams", "APP/COPY"], trouble.GetProperty("page").EnumerateArray().Select(static part => part.GetString()));
         Assert.Contains("APP/COPY is stuck", trouble.GetProperty("problem").GetString(), StringComparison.Ordinal);
+        Assert.Contains("correct its name under \"sources\"", trouble.GetProperty("advice").GetString(), StringComparison.Ordinal);
     }
 
     [Fact]
