@@ -69,7 +69,8 @@ load_one() {
   compare one 6 @41 'mqtt-pubsub -n 300000' 'mqtt-acked -n 4000'
   is_picked 'one: order' || return 0
   for turn in 1 2 1 2; do
-    rates[turn]=$(order $turn) rates[3 - turn]=$(order $((3 - turn)))
+    rates[turn]=$(order $turn)
+    rates[3 - turn]=$(order $((3 - turn)))
     awk -v pair="$$.$pair" -v sign="$sign" -v a="${rates[1]}" -v b="${rates[2]}" 'BEGIN { print "one: order\t" pair "\t" sign * log(a / b) }' >>"$record"
   done
 }

@@ -5,7 +5,7 @@
 #   build/release.sh                         all of it; needs curl, zip, helm, and Docker with buildx
 #   build/release.sh linux-x64 packages      only these parts: profile, a system, packages, chart, image, sbom
 #
-# The part `profile` records Silo/Start.mibc anew, which the other parts take as it is. The part `linux-x64` always records its counts.
+# The part `profile` records Silo/Start.mibc anew, which the other parts take as it is. On Linux for x64, the part `linux-x64` records its counts.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
@@ -47,6 +47,8 @@ archive() {
   if [[ $1 == linux-x64 && $(uname -sm) == 'Linux x86_64' ]]; then
     counts=$WORK/Counts.mibc
     COUNTS=$counts bench/Start/record.sh
+  elif [[ $1 == linux-x64 ]]; then
+    printf 'linux-x64 gets no counts and no trial on this machine, and will be slower after each start. Build it on Linux for x64.\n' >&2
   fi
   dotnet publish Silo -p:PublishProfile="$1" -p:CountsProfile="$counts" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
   [[ -z $counts ]] || try "$WORK/$name/bayou"

@@ -16,6 +16,9 @@ internal sealed class Counts
     /// <summary>The length of the method's code.</summary>
     public int CodeBytes { get; private init; }
 
+    /// <summary>Whether a call was made at a place where the runtime samples classes.</summary>
+    public bool HasCalls => Probes.Any(static pair => pair is { Key.Kind: Probe.CallCount, Value.Count: > 0 });
+
     public long Highest => Probes.Values.Select(static probe => probe.Count).DefaultIfEmpty().Max();
 
     /// <summary>Reads the files that <c>DOTNET_WritePGOData</c> makes. The result goes by <see cref="MethodName.Title"/>.</summary>

@@ -20,6 +20,9 @@ internal sealed class ProfileWriter
 
     public ProfileWriter() => _tokens = new(_metadata);
 
+    /// <summary>The samples of classes that the profile names.</summary>
+    public int ClassCount { get; private set; }
+
     /// <returns>False if the method cannot be named.</returns>
     public bool TryAdd(Func<MethodName> method, Counts? counts)
     {
@@ -110,6 +113,7 @@ internal sealed class ProfileWriter
                 if (Try(() => _tokens.OfType(name)) is { } token)
                 {
                     Name(_group, token);
+                    ClassCount++;
                 }
                 else
                 {

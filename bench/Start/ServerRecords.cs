@@ -20,6 +20,11 @@ internal static class ServerRecords
             throw new InvalidOperationException($"The records give only {written} of {methods.Count} methods. Has the runtime changed their format?");
         }
 
+        if (writer.ClassCount == 0 && methods.Exists(static method => method.Counts?.HasCalls == true))
+        {
+            throw new InvalidOperationException("The records count calls, but give none of their classes. Has the runtime changed their format?");
+        }
+
         writer.Save(path);
         return (written, methods.Count - written);
     }

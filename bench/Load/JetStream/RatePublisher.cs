@@ -16,6 +16,9 @@ public sealed class RatePublisher(IReadOnlyList<ServerUrl> servers, string subje
 {
     public const int DefaultRate = 1000;
 
+    /// <summary>A tool that is behind reads after so many publishes, or the time that answers lie unread would count as the server's.</summary>
+    private const int MaxBurst = 256;
+
     private static readonly TimeSpan ConnectWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(10);
 
@@ -95,17 +98,20 @@ public sealed class RatePublisher(IReadOnlyList<ServerUrl> servers, string subje
     /// <summary>Sends what is due, and reads answers or waits for the next time to send.</summary>
     private void Exchange(JetStreamPublishPort port, OutputBuffer output)
     {
-        for (var now = Now; _ledger.TryTake(now, out var number);)
+        for (var (now, count) = (Now, 0); count < MaxBurst && _ledger.TryTake(now, out var number); count++)
         {
             port.Write(output, new Stamp(Publisher: 0, number, IsLast: false));
         }
 
         output.Flush();
-        if (!port.Connection.WaitForInput(_ledger.NextSend() - Now))
+        for (var wait = _ledger.NextSend() - Now; port.Connection.WaitForInput(wait); wait = TimeSpan.Zero)
         {
-            return;
+            ReadAnswers(port);
         }
+    }
 
+    private void ReadAnswers(JetStreamPublishPort port)
+    {
         port.Connection.Fill();
         for (var now = Now; port.Connection.TryReceive(out var answer);)
         {

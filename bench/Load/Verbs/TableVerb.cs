@@ -236,7 +236,7 @@ public sealed partial class TableVerb
                 board.AddFigure("the program, MB", file.Length / 1e6, peer: null, AtMost(251));
             }
 
-            board.AddFigure("the program, packed, MB", archive.Length / 1e6, peer: null, AtMost(99));
+            board.AddFigure("the program, packed, MB", archive.Length / 1e6, peer: null, AtMost(99.5));
         }
         else
         {

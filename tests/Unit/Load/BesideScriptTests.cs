@@ -21,20 +21,33 @@ public sealed class BesideScriptTests
     [InlineData("1", "1.00")]
     public async Task FirstRun_CountsOnlyOnServersThatNeedNotBeWarm(string warm, string ratio)
     {
+        var (_, output) = await RunAsync(LoadTool, $"WARM={warm}", "leaf");
+
+        Assert.Matches($"leaf: request -n 1200 +1 +{ratio}", output);
+    }
+
+    [Fact]
+    public async Task OrderThatFailsOnce_GivesNoRatio()
+    {
+        var (exitCode, output) = await RunAsync("""[ -e "$0.ran" ] && echo ordered 1000 || { touch "$0.ran"; exit 1; }""", "ONLY=order", "one");
+
+        Assert.True(exitCode != 0, output);
+    }
+
+    private static async Task<(int ExitCode, string Output)> RunAsync(string loadTool, string variable, string setUp)
+    {
         using var folder = new TemporaryDirectory();
-        foreach (var (name, text) in new[] { ("curl", "true"), ("bayou", "true"), ("load", LoadTool) })
+        foreach (var (name, text) in new[] { ("curl", "true"), ("bayou", "true"), ("load", loadTool) })
         {
             await File.WriteAllTextAsync(folder.File(name), $"#!/bin/sh\n{text}\n", TestContext.Current.CancellationToken);
             await Programs.RunAsync(["chmod", "+x", folder.File(name)]);
         }
 
-        var output = await Programs.RunAsync(
+        return await Programs.TryAsync(
             [
-                "env", $"PATH={folder.Path}:{Environment.GetEnvironmentVariable("PATH")}", $"WARM={warm}", "PAIRS=1",
-                Path.Combine(RepositoryRoot.Path, "bench", "beside.sh"), "bayou", "bayou", "load", "leaf",
+                "env", $"PATH={folder.Path}:{Environment.GetEnvironmentVariable("PATH")}", variable, "PAIRS=1",
+                Path.Combine(RepositoryRoot.Path, "bench", "beside.sh"), "bayou", "bayou", "load", setUp,
             ],
             folder.Path);
-
-        Assert.Matches($"leaf: request -n 1200 +1 +{ratio}", output);
     }
 }

@@ -85,6 +85,17 @@ public sealed class ProfileTests : IDisposable
         Assert.False(File.Exists(_folder.File("profile")));
     }
 
+    [Theory]
+    [InlineData("TypeHandle:", "Class:")]
+    [InlineData("System.Uri,", "No.Such.Class,")]
+    public void CallsThatGiveNoClasses_MakeNoProfile(string text, string changed)
+    {
+        Record(1, Method(Name), Call(20, 1000, typeof(Uri)).Replace(text, changed, StringComparison.Ordinal));
+
+        Assert.Throws<InvalidOperationException>(WriteAndRead);
+        Assert.False(File.Exists(_folder.File("profile")));
+    }
+
     private static string Method(string name) => $"@@@ codehash 0x1 methodhash 0x2 ilSize 0x0000000C records 0x3\nMethodName: {name}\nSignature: {Signature}";
 
     private static string Edge(long count) => $"Schema InstrumentationKind 385 ILOffset 3 Count 1 Other 9\n{count}";
