@@ -9,6 +9,20 @@ namespace Bayou.Gateway.Channels;
 /// <summary>The publishes of senders with <see cref="RefusalNotes"/>. Each has its ticket in place of an inbox, and gets no ack.</summary>
 public sealed partial class ChannelPublisher
 {
+    private volatile int _subjectLosses;
+
+    int IPublishTarget.SubjectLosses => _subjectLosses;
+
+    /// <summary>Counts a loss of subjects once the publishes under way are answered, so that their refusals are from before it too.</summary>
+    public async Task LoseSubjectsAsync()
+    {
+        await WhenClusterMayGoOnAsync();
+        lock (_answering)
+        {
+            _subjectLosses++;
+        }
+    }
+
     async Task<bool> IPublishTarget.HasLeaderAsync()
     {
         try

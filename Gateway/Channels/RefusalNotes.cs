@@ -11,6 +11,11 @@ namespace Bayou.Gateway.Channels;
 /// <param name="Message">The message, if it has a <paramref name="Channel"/>.</param>
 public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublishTarget? Channel = null, HeldRecord? Message = null)
 {
+    private readonly int? _subjectLosses = Channel?.SubjectLosses;
+
+    /// <summary>Whether its stream has given up subjects since.</summary>
+    public bool MayBelongElsewhere => Channel?.SubjectLosses != _subjectLosses;
+
     /// <summary>Whether the channel's rules or a limit forbid this very message, so that no later try can succeed.</summary>
     public bool IsFinal { get; init; } = Verdict.NeverFits || Verdict.Reason is PublishRefusal.WrongLastSequence or PublishRefusal.WrongLastMessageId
         or PublishRefusal.RollupNotAllowed or PublishRefusal.Sealed or PublishRefusal.CounterBroken or PublishRefusal.NoSchedule

@@ -67,6 +67,26 @@ public sealed class GoodbyeTests(SharedServer server)
         }
     }
 
+    /// <summary>A sensor that sleeps between its readings need not wait for CONNACK. A server that wakes up finds all its connections at once.</summary>
+    [Fact]
+    public async Task Packets_behind_a_connect_count_in_a_takeover()
+    {
+        await using var patient = new MqttServer { More = "bayou { calls { step_timeout: \"1m\" } }" };
+        using var watcher = await ConnectAsync(await patient.GetPortAsync());
+        await watcher.SubscribeAsync(_name);
+        var (process, hello) = (await patient.GetAsync(), new Hello { WillTopic = _name });
+        var sensors = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => OpenAsync(patient.Port, version: 4)));
+        process.Freeze();
+        await Task.WhenAll(sensors.Select(sensor => sensor.SendAsync([.. hello.Encode(), .. sensor.EncodePublish(_name, "reading"), 0xE0, 0])));
+        process.Thaw();
+        for (var count = 0; count < sensors.Length; count++)
+        {
+            Assert.Equal("reading", await watcher.TakeAsync());
+        }
+
+        Array.ForEach(sensors, static sensor => sensor.Dispose());
+    }
+
     /// <summary>The watcher takes one message at a time, so that the will is still in the log when the device is back.</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_message_of_qos_0_on_the_topic_of_a_will_does_not_overtake_it(bool retains)

@@ -92,6 +92,29 @@ public sealed class RefusalTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_message_waits_for_a_stream_that_gains_subjects_and_is_sent_again_when_another_stream_takes_over()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var full = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        var hello = Hello.Lasting(5);
+        using var device = await ConnectAsync(server.Port, hello);
+        await device.PublishAsync(_name, "fills it");
+        await device.SendAsync(device.EncodePublish(_name, "waits", 1, id: 1));
+        await full.UpdateAsync(full.Info.Config with { Subjects = [_name, $"{_name}.more"] });
+        await full.PurgeAsync(new StreamPurgeRequest());
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+
+        await device.SendAsync(device.EncodePublish(_name, "moves", 1, id: 2));
+        await device.PingAsync();
+        await full.UpdateAsync(full.Info.Config with { Subjects = [$"{_name}.more"] });
+        var next = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig($"{_name}-next", [_name]));
+        Assert.Equal(0x97, await device.ExpectEndAsync());
+        using var again = await ConnectAsync(server.Port, hello);
+        Assert.Equal(0, await again.PublishAsync(_name, "moves"));
+        Assert.Equal("moves"u8.ToArray(), (await next.GetAsync(new StreamMsgGetRequest { Seq = 1 })).Message.Data.ToArray());
+    }
+
+    [Fact]
     public async Task A_message_waits_for_a_full_server_and_its_device_stays_connected()
     {
         await using var small = new MqttServer { More = "jetstream { max_memory_store: 3000 }" };

@@ -77,6 +77,26 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
         Assert.Single([await asker.ReceiveAsync(), await asker.ReceiveAsync()], static answer => answer.Properties is [.., 0x0B, 99]);
     }
 
+    /// <summary>The answer travels on a subject that the server has chosen, which no permission for the response topic names.</summary>
+    [Theory, InlineData("denied", false), InlineData("allowed", false), InlineData("denied", true)]
+    public async Task An_answer_with_correlation_data_reaches_no_bystander(string user, bool copiesHeaders)
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await NatsTests.SubscribeAsync(nats, $"ask.{_name}");
+        await using var program = await servers.Hub.ConnectNatsAsync($"{user}:u@");
+        await using var inboxes = await NatsTests.SubscribeAsync(program, "_INBOX.mqtt.>");
+        using var device = await ConnectAsync(servers.Hub.Port);
+        await device.SubscribeAsync("_INBOX/mqtt/#", 1);
+        using var asker = await AskAsync(servers.Hub.Port, login: null, qos: 1, hasCorrelation: true);
+        var request = await NatsTests.NextAsync(requests);
+        var headers = copiesHeaders ? new NatsHeaders(request.Headers!.ToDictionary()) : null;
+        await request.ReplyAsync("answer", headers);
+        await nats.PublishAsync("_INBOX.mqtt.own", "of a program whose inboxes begin so", headers);
+
+        await ExpectAnswerAsync(asker, hasCorrelation: true);
+        Assert.Equal(("_INBOX/mqtt/own", "_INBOX.mqtt.own"), ((await device.ReceiveAsync()).Topic, (await NatsTests.NextAsync(inboxes)).Subject));
+    }
+
     private static async Task AnswerAsync(Wire responder)
     {
         var properties = (await responder.ReceiveAsync()).Properties;
@@ -120,7 +140,12 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
                       HOME {
                         jetstream: enabled
                         exports: [ { service: "ask.*" } ]
-                        users: [ { user: home, password: h }, { user: responder, password: r, permissions { allow_responses: true } } ]
+                        users: [
+                          { user: home, password: h }
+                          { user: responder, password: r, permissions { allow_responses: true } }
+                          { user: denied, password: u, permissions { subscribe { deny: "answer.>" } } }
+                          { user: allowed, password: u, permissions { subscribe: "_INBOX.>" } }
+                        ]
                       }
                       GUEST { jetstream: enabled, users: [ { user: guest, password: g } ], imports: [ { service { account: HOME, subject: "ask.*" } } ] }
                     }

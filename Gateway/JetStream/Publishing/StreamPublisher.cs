@@ -27,6 +27,7 @@ internal sealed partial class StreamPublisher(
     private readonly SetAsideLimit _announcements = new();
     private readonly Lock _gate = new();
     private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll, senders);
+    private string[] _subjects = stream.Subjects;
     private ChannelPublisher? _publisher;
     private AtomicBatches? _atomic;
     private FastBatches? _fast;
@@ -44,7 +45,18 @@ internal sealed partial class StreamPublisher(
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
-    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll, senders);
+    public void Change(StreamSettings settings)
+    {
+        (var former, _subjects) = (_subjects, settings.Subjects);
+        _rules = RulesOf(stream.Name, settings, isKnownToAll, senders);
+
+        // An outbox still forwards what was published for it, whatever its subjects are by then.
+        if (!_rules.IsOutbox && Volatile.Read(ref _publisher) is { } publisher
+            && former.Except(_subjects, StringComparer.Ordinal).Any(lost => !Array.Exists(_subjects, kept => Wildcards.Covers(kept, lost))))
+        {
+            _ = publisher.LoseSubjectsAsync();
+        }
+    }
 
     public void OnMessage(in PublishedMessage message)
     {

@@ -235,6 +235,13 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 continue;
             }
 
+            if (copy.Refused.MayBelongElsewhere)
+            {
+                // Only a new publish finds the streams that capture it now, and an acknowledgement would claim that they have it.
+                notes.Add(new RefusedPublish(ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: "the stream has given up subjects")));
+                continue;
+            }
+
             notes.Ticket = ticket;
             _sender.OnPublishIssued(message.Cost);
             if (!copy.Refused.Channel!.TryAdd(_sender, message, ackInbox: []))

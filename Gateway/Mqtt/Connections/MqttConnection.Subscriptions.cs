@@ -30,7 +30,8 @@ internal sealed partial class MqttConnection
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
     {
         var record = (SubscriptionRecord)subscription.Options!;
-        if (TopicFilter.IsHidden(subscription.Subject, message.Subject) || (record.NoLocal && ReferenceEquals(message.Publisher, Connection)))
+        if (TopicFilter.IsHidden(subscription.Subject, message.Subject) || SubjectRules.IsMqttAnswer(message.Subject)
+            || (record.NoLocal && ReferenceEquals(message.Publisher, Connection)))
         {
             return AppendResult.Refused;
         }

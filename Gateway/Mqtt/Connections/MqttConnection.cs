@@ -223,12 +223,8 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
     async Task ISessionOwner.HandOverAsync()
     {
-        // A DISCONNECT may wait behind messages that are being stored.
-        if (_session is not null)
-        {
-            await WhenAnsweredAsync().WaitAsync(HandOverTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
+        // A DISCONNECT may wait behind messages that are being stored, or behind the CONNECT itself.
+        await WhenAnsweredAsync().WaitAsync(HandOverTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Close(ReasonCode.SessionTakenOver);
         await _ended.Task;
     }

@@ -171,9 +171,9 @@ internal sealed partial class AccountStores : IInternalSubscriber
     /// <inheritdoc cref="StreamingConnection.SendTouched"/>
     public void SendTouched(StreamingConnection sender) => sender.SendTouched(_backlog);
 
-    /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match.</summary>
-    private static bool MayStore(ReadOnlySpan<byte> subject) =>
-        subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject) && !subject.StartsWith(TopicNames.OwnPrefix);
+    /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match, or answer one device.</summary>
+    private static bool MayStore(ReadOnlySpan<byte> subject) => subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject)
+        && !subject.StartsWith(TopicNames.OwnPrefix) && !SubjectRules.IsMqttAnswer(subject);
 
     private PublishOutcome DispatchAndStore(
         MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id, string fence, WillCopies? will)
@@ -243,8 +243,9 @@ internal sealed partial class AccountStores : IInternalSubscriber
         subject.CopyTo(copy[prefix.Length..]);
         if (dispatcher.Match(copy).IsRelayed)
         {
-            // The other system may store the copy as it is, so it too must not steer a stream.
-            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload);
+            // The other system may store the copy as it is, so it too must not steer a stream, nor pass for a repetition of an outbox.
+            var headers = MqttHeaders.ToStored(message.Headers, message.ReplyTo);
+            Publishers.SendWithHeaders(copy, HeaderBlock.Find(headers, ForwardedId.Header).IsEmpty ? headers : ForwardedId.Remove(headers), message.Payload);
         }
 
         ArrayPool<byte>.Shared.Return(rented);

@@ -46,6 +46,8 @@ internal static class MessageProperties
                 case Property.ContentType when IsValue(property.Value):
                     block.WriteHeader(MqttHeaders.ContentType, property.Value);
                     break;
+                case Property.User when SenderHeader.IsMentioned(property.Name):
+                    break;
 
                 // The server publishes a will itself, and streams trust its messages more than a client's.
                 case Property.User when IsName(property.Name) && IsValue(property.Value) && !IsOwnId(property.Name, property.Value)
@@ -129,7 +131,8 @@ internal static class MessageProperties
 
     private static void WriteDecoded(Property kind, ReadOnlySpan<byte> texts, IBufferWriter<byte> properties, ref ulong written)
     {
-        if (kind is Property.User or Property.ContentType && texts.IndexOf((byte)0) is >= 0 and var end)
+        // Streams remove a forged sender only as a header.
+        if (kind is Property.User or Property.ContentType && texts.IndexOf((byte)0) is >= 0 and var end && !SenderHeader.IsMentioned(texts[..end]))
         {
             WriteText(kind, texts[..end], texts[(end + 1)..], properties, ref written);
         }
@@ -168,11 +171,12 @@ internal static class MessageProperties
 
     /// <summary>
     /// Whether a property's name may become a header. Trace headers may not, since a trace would be published without a check of permissions. Neither may the
-    /// header of republished messages, which sessions do not expect in the log, nor those of batches, with which a stream would only put a message aside.
+    /// header of republished messages, which sessions do not expect in the log, nor those of batches, with which a stream would only put a message aside,
+    /// nor those that servers of Bayou use among themselves.
     /// </summary>
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
         && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)
-        && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8);
+        && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8) && !name.StartsWith("Bayou-"u8);
 
     /// <summary>Whether a header is the id that the server gives a message of QoS 2, which clients do not get as a property.</summary>
     private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>

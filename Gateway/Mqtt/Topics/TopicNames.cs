@@ -74,23 +74,24 @@ internal static class TopicNames
     /// <summary>Writes the topic of a subject, which is never longer, and returns its length; 0 for a subject that cannot be a topic.</summary>
     public static int WriteTopic(ReadOnlySpan<byte> subject, Span<byte> topic)
     {
-        var isOrdinary = subject.Length <= ushort.MaxValue && !subject.ContainsAnyExcept(Ordinary);
-        if (!isOrdinary && (subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsText(subject)))
-        {
-            return 0;
-        }
-
-        if (isOrdinary || !subject.Contains(Slash))
+        if (subject.Length <= ushort.MaxValue && !subject.ContainsAnyExcept(Ordinary))
         {
             subject.Replace(topic, Dot, Slash);
             return subject.Length;
         }
 
-        return WriteUnescaped(subject, topic);
+        var length = WriteUnescaped(subject, topic);
+        return subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsText(topic[..length]) ? 0 : length;
     }
 
     private static int WriteUnescaped(ReadOnlySpan<byte> subject, Span<byte> topic)
     {
+        if (!subject.Contains(Slash))
+        {
+            subject.Replace(topic, Dot, Slash);
+            return subject.Length;
+        }
+
         var length = 0;
         foreach (var range in subject.Split(Dot))
         {

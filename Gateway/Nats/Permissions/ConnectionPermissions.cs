@@ -91,6 +91,7 @@ public sealed class ConnectionPermissions : IPublishRights
 
     private bool IsDenied(ReadOnlySpan<byte> subject, byte[]? queueGroup) =>
         (queueGroup is not null && _rules.Subscribe.DenyToGroup(subject, queueGroup))
+        || (SubjectRules.IsMqttAnswer(subject) && !Granted.Subscribe.AreUnrestricted)
         || (_hidden is { } hidden && (hidden.Match(subject) || subject.StartsWith(SubjectRules.MqttAtHubPrefix)
             || (SubjectRules.OriginalOf(subject) is { IsEmpty: false } original && hidden.Match(original))));
 }

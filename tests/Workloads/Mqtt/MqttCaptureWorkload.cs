@@ -6,8 +6,8 @@ using Bayou.Workloads.Ledgers;
 namespace Bayou.Workloads.Mqtt;
 
 /// <summary>
-/// Meters whose readings a stream captures, and whose states it does not. The stream may be full for a time, and may refuse large readings for good. It has
-/// each reading that was acknowledged, and a refusal harms no other message.
+/// Meters whose readings a stream captures, and whose states it does not. The stream may be full until it gets room or gives up its subject, and may
+/// refuse large readings for good. It has each reading that was acknowledged before, and a refusal harms no other message.
 /// </summary>
 public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
 {
@@ -25,6 +25,7 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     private JsonObject _config = null!;
     private Destination _stored = null!;
     private double _largeShare;
+    private bool _isGivenUp;
 
     public override double Share => 0.2;
 
@@ -110,7 +111,16 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
             if (post.Sent.Payload.Length <= LargestMessage)
             {
                 _stored.Expect(post.Message);
+                ExcuseIfGivenUp(post);
             }
+        }
+    }
+
+    private void ExcuseIfGivenUp(Post post)
+    {
+        if (_isGivenUp && post.Message.AcknowledgedAt is null)
+        {
+            _stored.Excuse(post.Message, "the stream gives up its subject");
         }
     }
 
@@ -142,8 +152,10 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         if ((int)_config["max_msgs"]! > 0)
         {
             await PauseAsync(20);
-            Tell($"lifts the limit of {Stream}");
-            _config["max_msgs"] = -1;
+            _isGivenUp = Random.Chance(0.4);
+            Tell(_isGivenUp ? $"gives {Stream} another subject" : $"lifts the limit of {Stream}");
+            _config[_isGivenUp ? "subjects" : "max_msgs"] = _isGivenUp ? new JsonArray($"{Root}.other") : -1;
+            _readings.FindAll(static post => post.Sent.Payload.Length <= LargestMessage).ForEach(ExcuseIfGivenUp);
             await _owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         }
     }

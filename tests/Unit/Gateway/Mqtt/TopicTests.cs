@@ -32,6 +32,14 @@ public sealed class TopicTests
         }
     }
 
+    [Theory, InlineData(65_535, 65_535), InlineData(65_536, 0)]
+    public void LimitOfATopic_HoldsForItsOwnLength_NotForThatOfItsSubject(int length, int written)
+    {
+        var subject = TopicNames.ToSubject(Encoding.ASCII.GetBytes(new string(' ', length)))!;
+
+        Assert.Equal(written, TopicNames.WriteTopic(subject, new byte[subject.Length]));
+    }
+
     [Fact]
     public void Index_FindsThePatternsThatMatch_AndIsEmptyOnceAllAreRemoved()
     {
