@@ -97,6 +97,29 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
         Assert.Equal(("_INBOX/mqtt/own", "_INBOX.mqtt.own"), ((await device.ReceiveAsync()).Topic, (await NatsTests.NextAsync(inboxes)).Subject));
     }
 
+    [Fact]
+    public async Task A_leaf_that_is_denied_some_answers_gets_only_those_for_its_own_devices()
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await NatsTests.SubscribeAsync(nats, $"ask.{_name}");
+        await using var leaf = new MqttServer { More = $$"""leafnodes { remotes: [ { url: "nats://limited:u@127.0.0.1:{{servers.LeafPort}}" } ] }""" };
+        await using var bystander = await leaf.ConnectNatsAsync();
+        await using var inboxes = await NatsTests.SubscribeAsync(bystander, "_INBOX.mqtt.>");
+        await Eventually.HoldsAsync(async () =>
+        {
+            await nats.PublishAsync("_INBOX.mqtt.probe", "probe");
+            return inboxes.Msgs.TryRead(out _);
+        });
+
+        using var far = await AskAsync(servers.Hub.Port, login: null, qos: 0, hasCorrelation: true);
+        await (await NatsTests.NextAsync(requests)).ReplyAsync("secret");
+        using var near = await AskAsync(leaf.Port, login: null, qos: 0, hasCorrelation: true);
+        await (await NatsTests.NextAsync(requests)).ReplyAsync("answer");
+
+        await ExpectAnswerAsync(near, hasCorrelation: true);
+        Assert.Equal("answer", (await inboxes.Msgs.ReadAllAsync().FirstAsync(static message => message.Data != "probe")).Data);
+    }
+
     private static async Task AnswerAsync(Wire responder)
     {
         var properties = (await responder.ReceiveAsync()).Properties;
@@ -129,12 +152,11 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
     {
         public Servers()
         {
-            var port = FreePort.Find();
-            Leaf = new() { More = $$"""leafnodes { remotes: [ { url: "nats://home:h@127.0.0.1:{{port}}" } ] }""" };
+            Leaf = new() { More = $$"""leafnodes { remotes: [ { url: "nats://home:h@127.0.0.1:{{LeafPort}}" } ] }""" };
             Hub = new()
             {
                 More = $$"""
-                    leafnodes { listen: "127.0.0.1:{{port}}" }
+                    leafnodes { listen: "127.0.0.1:{{LeafPort}}" }
                     no_auth_user: home
                     accounts {
                       HOME {
@@ -144,6 +166,7 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
                           { user: home, password: h }
                           { user: responder, password: r, permissions { allow_responses: true } }
                           { user: denied, password: u, permissions { subscribe { deny: "answer.>" } } }
+                          { user: limited, password: u, permissions { subscribe { deny: "answer.hub.>" } } }
                           { user: allowed, password: u, permissions { subscribe: "_INBOX.>" } }
                         ]
                       }
@@ -152,6 +175,8 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
                     """,
             };
         }
+
+        public int LeafPort { get; } = FreePort.Find();
 
         public MqttServer Hub { get; }
 

@@ -45,7 +45,7 @@ public sealed class ServerHeaderTests(SharedServer server)
 
     /// <summary>A device would take it for the header that the server writes. A value with a space at its beginning travels in base64.</summary>
     [Fact]
-    public async Task No_publisher_gives_a_device_a_property_that_names_a_sender()
+    public async Task A_property_that_names_a_sender_is_dropped_also_in_base64()
     {
         using var device = await ConnectAsync(await server.GetPortAsync(), 5);
         await device.SubscribeAsync(_topic, 1);

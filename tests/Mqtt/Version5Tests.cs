@@ -18,7 +18,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         (string, string)[] pairs =
         [
             ("b", "1"), ("a", "2"), ("b", "3"), ("", ""), ("with space", " x "), ("Content-Type", "own"), ("Nats-Rollup", "all"), ("Nmqtt-Pub", "0"),
-            ("Nats-Msg-Id", "mqtt:own"),
+            ("Nats-Msg-Id", "mqtt:own"), ("My-Bayou-Sender-Id", "7"),
         ];
         byte[] properties =
         [

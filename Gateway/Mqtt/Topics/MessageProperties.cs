@@ -46,7 +46,7 @@ internal static class MessageProperties
                 case Property.ContentType when IsValue(property.Value):
                     block.WriteHeader(MqttHeaders.ContentType, property.Value);
                     break;
-                case Property.User when SenderHeader.IsMentioned(property.Name):
+                case Property.User when IsSender(property.Name):
                     break;
 
                 // The server publishes a will itself, and streams trust its messages more than a client's.
@@ -132,7 +132,7 @@ internal static class MessageProperties
     private static void WriteDecoded(Property kind, ReadOnlySpan<byte> texts, IBufferWriter<byte> properties, ref ulong written)
     {
         // Streams remove a forged sender only as a header.
-        if (kind is Property.User or Property.ContentType && texts.IndexOf((byte)0) is >= 0 and var end && !SenderHeader.IsMentioned(texts[..end]))
+        if (kind is Property.User or Property.ContentType && texts.IndexOf((byte)0) is >= 0 and var end && !IsSender(texts[..end]))
         {
             WriteText(kind, texts[..end], texts[(end + 1)..], properties, ref written);
         }
@@ -176,7 +176,10 @@ internal static class MessageProperties
     /// </summary>
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
         && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)
-        && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8) && !name.StartsWith("Bayou-"u8);
+        && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8) && !name.StartsWith("Bayou-"u8)
+        && !SenderHeader.IsMentioned(name);
+
+    private static bool IsSender(ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(name[Ascii.Trim(name)], "Bayou-Sender"u8);
 
     /// <summary>Whether a header is the id that the server gives a message of QoS 2, which clients do not get as a property.</summary>
     private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>

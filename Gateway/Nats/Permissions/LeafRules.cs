@@ -39,6 +39,13 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
         _sent is null || (hasDialed && IsServiceReply(subject) && !_sent.Denied.Match(subject))
         || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, [])));
 
+    /// <summary>
+    /// Whether a pattern of the other server is too wide for a subject. No permission names the subject that stands in for a device's response topic, so only
+    /// the server of that device is to get the answer.
+    /// </summary>
+    public bool IsTooWide(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject) =>
+        _sent is not null && SubjectRules.IsMqttAnswer(subject) && !SubjectRules.IsMqttAnswer(pattern);
+
     /// <summary>Whether the other server's interest in a pattern can bring it any message.</summary>
     public bool TakesInterest(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> queueGroup) =>
         SubjectRules.IsLiteral(pattern) ? MaySend(pattern, queueGroup) : !fence.KeptIn.Cover(pattern) && _sent?.Denied.Cover(pattern) is not true;

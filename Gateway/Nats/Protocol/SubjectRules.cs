@@ -96,9 +96,9 @@ public static class SubjectRules
     /// <summary>The subject behind <see cref="MqttCopyPrefix"/>; empty for any other subject.</summary>
     public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) => subject.StartsWith(MqttCopyPrefix) ? subject[MqttCopyPrefix.Length..] : default;
 
-    /// <summary>Whether a subject is one on which a server takes the answer to a device's request, in place of its response topic.</summary>
-    public static bool IsMqttAnswer(ReadOnlySpan<byte> subject) =>
-        MayBeReserved(subject) && subject.StartsWith("_INBOX.mqtt."u8) && Wildcards.MatchesStored("*.*.*.reply.*.*"u8, subject);
+    /// <summary>Whether a subject is one on which a server takes the answer to a device's request, or the pattern of all those of one server.</summary>
+    public static bool IsMqttAnswer(ReadOnlySpan<byte> subject) => MayBeReserved(subject) && subject.StartsWith("_INBOX.mqtt."u8)
+        && !subject.StartsWith("_INBOX.mqtt.*."u8) && Wildcards.MatchesStored("*.*.*.reply.>"u8, subject);
 
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 

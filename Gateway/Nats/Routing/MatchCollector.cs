@@ -139,7 +139,8 @@ internal sealed class MatchCollector
         {
             _leaves.Add(leaf);
             ReadOnlySpan<byte> shown = _subject;
-            if (subscription.Import?.TryBring(_subject, out shown) is false || !leaf.Subjects.MaySend(shown, subscription.QueueGroup))
+            if (subscription.Import?.TryBring(_subject, out shown) is false || !leaf.Subjects.MaySend(shown, subscription.QueueGroup)
+                || leaf.Subjects.IsTooWide(subscription.Subject, _subject))
             {
                 return false;
             }
