@@ -21,8 +21,9 @@ public sealed class BesideScriptTests
     [InlineData("1", "1.00")]
     public async Task FirstRun_CountsOnlyOnServersThatNeedNotBeWarm(string warm, string ratio)
     {
-        var (_, output) = await RunAsync(LoadTool, $"WARM={warm}", "leaf");
+        var (exitCode, output) = await RunAsync(LoadTool, $"WARM={warm}", "leaf");
 
+        Assert.True(exitCode == 0, output);
         Assert.Matches($"leaf: request -n 1200 +1 +{ratio}", output);
     }
 
