@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
@@ -6,21 +7,36 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.Channels;
 
-/// <summary>The publishes of senders with <see cref="RefusalNotes"/>. Each has its ticket in place of an inbox, and gets no ack.</summary>
+/// <summary>
+/// The publishes of senders with <see cref="RefusalNotes"/>, which get no ack. In place of an inbox each has its ticket, and behind that its
+/// <see cref="RefusedPublish.PublishedOn"/>.
+/// </summary>
 public sealed partial class ChannelPublisher
 {
-    private volatile int _subjectLosses;
+    private const int MaxStackBytes = 256;
 
-    int IPublishTarget.SubjectLosses => _subjectLosses;
+    /// <inheritdoc/>
+    public ISubjectCapture? Capture { get; set; }
 
-    /// <summary>Counts a loss of subjects once the publishes under way are answered, so that their refusals are from before it too.</summary>
-    public async Task LoseSubjectsAsync()
+    /// <summary>
+    /// Whether the messages of a run that do not fit into the batch of its first one are held back. Otherwise room that appears between two batches lets them
+    /// overtake the earlier ones.
+    /// </summary>
+    public bool KeepsRunsTogether { get; set; }
+
+    /// <summary>As <see cref="TryAdd"/>, for a message that a stream has captured by the subject <paramref name="publishedOn"/>.</summary>
+    public bool TryAddCaptured(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> publishedOn) =>
+        sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message, publishedOn.SequenceEqual(message.Subject) ? [] : publishedOn)
+        : TryAddToBatch(sender, message, ackInbox);
+
+    /// <summary>A refused message as it was published, in plain text, but with the headers that its stream has added.</summary>
+    /// <exception cref="InvalidDataException">The server no longer has the key with which it has encrypted the message.</exception>
+    public PublishedMessage Open(RefusedPublish refused)
     {
-        await WhenClusterMayGoOnAsync();
-        lock (_answering)
-        {
-            _subjectLosses++;
-        }
+        var message = refused.Message!.Message;
+        return encryption.TryOpenPayload(message.Payload, message.IsEncrypted, out var payload)
+            ? new PublishedMessage { Subject = refused.Subject, Headers = encryption.OpenHeaders(message.Headers), Payload = payload }
+            : throw new InvalidDataException("A message that waits is encrypted with a key that this server lacks.");
     }
 
     async Task<bool> IPublishTarget.HasLeaderAsync()
@@ -36,15 +52,26 @@ public sealed partial class ChannelPublisher
         }
     }
 
-    private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message)
+    private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> publishedOn)
     {
         var ticket = notes.Ticket;
         if (!notes.IsHeldBack(this))
         {
-            return TryAddToBatch(sender, message, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in ticket)));
+            var length = sizeof(int) + publishedOn.Length;
+            var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+            MemoryMarshal.Write(inbox, ticket);
+            publishedOn.CopyTo(inbox[sizeof(int)..]);
+            lock (_gate)
+            {
+                CloseIfTooLarge(message);
+                if (!KeepsRunsTogether || notes.TryJoinBatch(this, number: _nextNumber + (ulong)_closed.Count))
+                {
+                    return TryAddToBatch(sender, message, inbox);
+                }
+            }
         }
 
-        notes.Add(new RefusedPublish(ticket, new PublishVerdict(Place: 0, PublishRefusal.None), this, message.Hold()));
+        notes.AddUnsent(new(ticket, new PublishVerdict(Place: 0, PublishRefusal.None), this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
         sender.OnPublishNotSent(message.Cost);
         return true;
     }
@@ -78,7 +105,8 @@ public sealed partial class ChannelPublisher
             // A batch with a writer of its own is atomic, so its messages cannot be sent again one by one.
             if (MemoryMarshal.Read<int>(inbox) is not RefusalNotes.NoTicket and var ticket)
             {
-                notes.Add(batch.Acks is null ? new(ticket, verdict, this, NewRecord.Of(messages.Current).Hold()) : new(ticket, verdict));
+                notes.Add(batch.Acks is not null ? new(ticket, verdict)
+                    : new(ticket, verdict, this, NewRecord.Of(messages.Current).Hold()) { PublishedOn = inbox[sizeof(int)..].ToArray() });
             }
         }
 

@@ -76,6 +76,7 @@ public sealed partial class ChannelPublisher(
     /// <summary>Whether the outcome of the last batch is unknown. Under <c>_answering</c>.</summary>
     private bool _isInDoubt;
     private volatile bool _isForgotten;
+    private volatile bool _hasEnded;
 
     /// <summary>Whether a publish has arrived since the last call of <see cref="TryForget"/>.</summary>
     private bool _isUsed;
@@ -118,7 +119,7 @@ public sealed partial class ChannelPublisher(
     /// much waits already and either the sender cannot be slowed down or the channel is stuck.
     /// </summary>
     public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox) =>
-        sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message) : TryAddToBatch(sender, message, ackInbox);
+        sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message, publishedOn: []) : TryAddToBatch(sender, message, ackInbox);
 
     private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
@@ -129,11 +130,7 @@ public sealed partial class ChannelPublisher(
                 return false;
             }
 
-            if (_open.Length + message.Headers.Length + message.Payload.Length > TargetBatchBytes)
-            {
-                Close();
-            }
-
+            CloseIfTooLarge(message);
             _open.Add(sender, message, ackInbox);
             return true;
         }
@@ -210,6 +207,15 @@ public sealed partial class ChannelPublisher(
         }
     }
 
+    /// <summary>
+    /// Refuses all that is not sent yet, or would be sent again, since the stream is deleted. A new one of its name has the same channel, and must get no
+    /// message that the rules of the old one have let in. Any thread.
+    /// </summary>
+    public void End() => _hasEnded = true;
+
+    /// <summary>Under the gate.</summary>
+    private ValueTask<PublishResult> Append(BatchBytes bytes) => _hasEnded ? new(new PublishResult(0, Refusals.ChannelEnded)) : _route.Append(bytes);
+
     /// <summary>Under the gate. The cost of the new publishes is left out, so a sender with nothing else open may try the channel again.</summary>
     private bool Admits(StreamingConnection sender, int cost)
     {
@@ -218,6 +224,15 @@ public sealed partial class ChannelPublisher(
             : sender.OpenPublishes is { } open ? open.Bytes - cost > backlog.ShareBytes && IsStuck
             : _closed.Count >= MaxClosedBatches;
         return !_isForgotten && !isFull;
+    }
+
+    /// <summary>Under the gate.</summary>
+    private void CloseIfTooLarge(in NewRecord next)
+    {
+        if (_open.Length + next.Headers.Length + next.Payload.Length > TargetBatchBytes)
+        {
+            Close();
+        }
     }
 
     /// <summary>Under the gate: closes the open batch, unless it is empty.</summary>
@@ -248,7 +263,7 @@ public sealed partial class ChannelPublisher(
 
             var bytes = new BatchBytes(batch.Build(_producerId, _nextNumber++, ahead: _underWay.Count));
             _underWay.Enqueue(batch);
-            call = _route.Append(bytes);
+            call = Append(bytes);
             return true;
         }
     }
@@ -321,7 +336,7 @@ public sealed partial class ChannelPublisher(
             var ahead = _underWay.TakeWhile(other => other != batch).Count(static other => other.Result is null);
             var bytes = new BatchBytes(batch.Rebuild(ahead));
             _route.FindAgain();
-            call = _route.Append(bytes);
+            call = Append(bytes);
         }
 
         _route.Run();

@@ -11,10 +11,14 @@ namespace Bayou.Gateway.Channels;
 /// <param name="Message">The message, if it has a <paramref name="Channel"/>.</param>
 public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublishTarget? Channel = null, HeldRecord? Message = null)
 {
-    private readonly int? _subjectLosses = Channel?.SubjectLosses;
+    /// <summary>The subject by which its stream has captured it, if the stream stores it under another; otherwise empty.</summary>
+    public byte[] PublishedOn { get; init; } = [];
 
-    /// <summary>Whether its stream has given up subjects since.</summary>
-    public bool MayBelongElsewhere => Channel?.SubjectLosses != _subjectLosses;
+    /// <summary>The subject that it was published on. Only for one that has a <see cref="Message"/>.</summary>
+    public ReadOnlySpan<byte> Subject => PublishedOn.Length > 0 ? PublishedOn : Message!.Message.Subject;
+
+    /// <summary>Whether its stream is deleted by now, or has given up its subject.</summary>
+    public bool HasLostItsStream => Channel?.Capture?.Captures(Subject) == false;
 
     /// <summary>Whether the channel's rules or a limit forbid this very message, so that no later try can succeed.</summary>
     public bool IsFinal { get; init; } = Verdict.NeverFits || Verdict.Reason is PublishRefusal.WrongLastSequence or PublishRefusal.WrongLastMessageId
@@ -40,9 +44,14 @@ public sealed class RefusalNotes
     public const int NoTicket = -1;
 
     private readonly Lock _gate = new();
+
+    /// <summary>The batch in which each channel has got the messages of this run.</summary>
+    private readonly List<(IPublishTarget Channel, ulong Number)> _batches = [];
+
     private List<RefusedPublish>? _refused;
-    private volatile IPublishTarget[] _heldChannels = [];
-    private IPublishTarget[] _heldInRun = [];
+    private List<RefusedPublish>? _unsent;
+    private volatile Held? _held;
+    private Held? _heldInRun;
 
     /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
@@ -55,11 +64,45 @@ public sealed class RefusalNotes
 
     public bool HasAny => Volatile.Read(ref _refused) is not null;
 
-    /// <summary>Names the channels for which the sender holds messages back. Later runs for them are noted as refused, and not sent. Any thread.</summary>
-    public void HoldBack(IPublishTarget[] channels) => _heldChannels = channels;
+    /// <summary>Names the messages that the sender holds back. Later runs for their channels are noted as refused, and not sent. Any thread.</summary>
+    public void HoldBack(RefusedPublish[] waiting) =>
+        _held = waiting is [] ? null : new Held(waiting, [.. waiting.Select(static one => one.Channel!).Distinct()]);
 
     /// <summary>The held channels stay the same for a whole run, or its last messages would overtake its first. On the sender's read loop only.</summary>
-    public void BeginRun() => (Run, _heldInRun) = (Run + 1, _heldChannels);
+    public void BeginRun()
+    {
+        (Run, _heldInRun) = (Run + 1, _held);
+        _batches.Clear();
+    }
+
+    /// <summary>False if an earlier message of this run is in another batch of the channel. On the sender's read loop only.</summary>
+    public bool TryJoinBatch(IPublishTarget channel, ulong number)
+    {
+        if (Ticket == NoTicket)
+        {
+            return true;
+        }
+
+        foreach (var batch in _batches)
+        {
+            if (batch.Channel == channel)
+            {
+                return batch.Number == number;
+            }
+        }
+
+        _batches.Add((channel, number));
+        return true;
+    }
+
+    /// <summary>Notes a message that waits behind those that were sent, whose refusals may be yet to come. On the sender's read loop only.</summary>
+    public void AddUnsent(RefusedPublish waiting)
+    {
+        lock (_gate)
+        {
+            (_unsent ??= []).Add(waiting);
+        }
+    }
 
     /// <summary>Any thread.</summary>
     public void Add(RefusedPublish refused)
@@ -78,7 +121,8 @@ public sealed class RefusalNotes
     {
         lock (_gate)
         {
-            (var all, _refused) = (_refused, null);
+            var all = _unsent is null ? _refused : [.. _refused ?? [], .. _unsent];
+            (_refused, _unsent) = (null, null);
             return all;
         }
     }
@@ -98,6 +142,12 @@ public sealed class RefusalNotes
         }
     }
 
-    /// <summary>Whether the message that is being published must wait behind others for its channel. On the sender's read loop only.</summary>
-    public bool IsHeldBack(IPublishTarget channel) => _heldInRun is { Length: > 0 } held && Ticket != NoTicket && held.Contains(channel);
+    /// <summary>
+    /// Whether the message that is being published must wait behind others for its channel, or behind some that have lost their stream and may be
+    /// redirected there. On the sender's read loop only.
+    /// </summary>
+    public bool IsHeldBack(IPublishTarget channel) => _heldInRun is { } held && Ticket != NoTicket
+        && (held.Channels.Contains(channel) || (channel.Capture is not null && Array.Exists(held.Messages, static one => one.HasLostItsStream)));
+
+    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels);
 }

@@ -26,7 +26,7 @@ public sealed class SenderHeader(string kind, string? account = null, string? us
     /// <summary>The same for another account, which is not to learn the user.</summary>
     public byte[] AnonymousBlock => field ??= Encode(shownUser: null);
 
-    private static ReadOnlySpan<byte> Name => "Bayou-Sender"u8;
+    public static ReadOnlySpan<byte> Name => "Bayou-Sender"u8;
 
     private static ReadOnlySpan<byte> Unverified => "Unverified-"u8;
 

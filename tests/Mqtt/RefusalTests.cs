@@ -91,27 +91,85 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
+    /// <summary>Two of these messages do not fit into one batch, and a worker makes room at any moment.</summary>
     [Fact]
-    public async Task A_message_waits_for_a_stream_that_gains_subjects_and_is_sent_again_when_another_stream_takes_over()
+    public async Task Messages_keep_their_order_in_a_full_work_queue()
+    {
+        const int Count = 400;
+        await using var nats = await server.ConnectNatsAsync();
+        var queue = await CreateAsync(nats, new() { MaxMsgs = 20, Retention = StreamConfigRetention.Workqueue });
+        var worker = await queue.CreateOrUpdateConsumerAsync(new ConsumerConfig("worker"));
+        using var device = await ConnectAsync(server.Port, 5);
+        var sending = device.SendAsync([.. Enumerable.Range(1, Count).SelectMany(id => device.EncodePublish(_name, $"{id}".PadRight(33_000), 1, id))]);
+        using var patience = new CancellationTokenSource(Timeouts.Long);
+        var expected = 1;
+        await foreach (var message in worker.ConsumeAsync<string>(cancellationToken: patience.Token).Take(Count))
+        {
+            Assert.Equal($"{expected++}", message.Data!.TrimEnd());
+            await message.AckAsync();
+        }
+
+        await sending;
+        Assert.Equal(Count + 1, expected);
+    }
+
+    [Fact]
+    public async Task A_stream_that_has_room_again_catches_up_while_another_stays_full()
+    {
+        const int Count = 500;
+        await using var nats = await server.ConnectNatsAsync();
+        var freed = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        await nats.CreateJetStreamContext().CreateStreamAsync(freed.Info.Config with { Name = $"{_name}-full", Subjects = [$"{_name}.full"] });
+        using var device = await ConnectAsync(server.Port, 5);
+        await device.PublishAsync(_name, "fills it");
+        await device.PublishAsync($"{_name}/full", "fills it");
+        await device.SendAsync([.. Enumerable.Range(0, Count).SelectMany(id => device.EncodePublish(id == 0 ? $"{_name}/full" : _name, "waits", 1, id + 1))]);
+        await device.PingAsync();
+        await freed.UpdateAsync(freed.Info.Config with { MaxMsgs = -1 });
+        await Eventually.HoldsAsync(async () =>
+        {
+            await freed.RefreshAsync();
+            return freed.Info.State.Messages == Count;
+        });
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_message_that_has_lost_its_stream_is_acknowledged_and_comes_once(bool isDeleted)
     {
         await using var nats = await server.ConnectNatsAsync();
-        var full = await CreateAsync(nats, new() { MaxMsgs = 1 });
-        var hello = Hello.Lasting(5);
-        using var device = await ConnectAsync(server.Port, hello);
+        var stream = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        using var watcher = await ConnectAsync(server.Port);
+        await watcher.SubscribeAsync(_name, 1);
+        using var device = await ConnectAsync(server.Port, 5);
         await device.PublishAsync(_name, "fills it");
         await device.SendAsync(device.EncodePublish(_name, "waits", 1, id: 1));
-        await full.UpdateAsync(full.Info.Config with { Subjects = [_name, $"{_name}.more"] });
-        await full.PurgeAsync(new StreamPurgeRequest());
-        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
-
-        await device.SendAsync(device.EncodePublish(_name, "moves", 1, id: 2));
         await device.PingAsync();
-        await full.UpdateAsync(full.Info.Config with { Subjects = [$"{_name}.more"] });
-        var next = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig($"{_name}-next", [_name]));
-        Assert.Equal(0x97, await device.ExpectEndAsync());
-        using var again = await ConnectAsync(server.Port, hello);
-        Assert.Equal(0, await again.PublishAsync(_name, "moves"));
-        Assert.Equal("moves"u8.ToArray(), (await next.GetAsync(new StreamMsgGetRequest { Seq = 1 })).Message.Data.ToArray());
+        await (isDeleted ? (Task)stream.DeleteAsync().AsTask() : stream.UpdateAsync(stream.Info.Config with { Subjects = [$"{_name}.other"] }).AsTask());
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+        await device.PublishAsync(_name, "last");
+        Assert.Equal(("fills it", "waits", "last"), (await watcher.TakeAsync(), await watcher.TakeAsync(), await watcher.TakeAsync()));
+    }
+
+    [Fact]
+    public async Task A_device_stays_connected_while_streams_are_deleted_under_its_messages()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        using var device = await ConnectAsync(server.Port, 5);
+        for (var round = 0; round < 3; round++)
+        {
+            var deleting = (await CreateAsync(nats, new())).DeleteAsync().AsTask();
+            var count = 0;
+            while (!deleting.IsCompleted && count < 1000)
+            {
+                await device.SendAsync(device.EncodePublish(_name, "", 1, ++count));
+            }
+
+            await deleting;
+            for (var id = 1; id <= count; id++)
+            {
+                Assert.Equal(0, await device.ExpectAckAsync(PubAck, id));
+            }
+        }
     }
 
     [Fact]

@@ -120,6 +120,31 @@ public sealed class RequestTests(RequestTests.Servers servers) : IClassFixture<R
         Assert.Equal("answer", (await inboxes.Msgs.ReadAllAsync().FirstAsync(static message => message.Data != "probe")).Data);
     }
 
+    /// <summary>A leaf learns the name of the hub's server from the hub's own interest.</summary>
+    [Fact]
+    public async Task A_leaf_that_names_the_server_of_a_device_gets_no_answer_on_a_denied_topic()
+    {
+        await using var nats = await servers.Hub.ConnectNatsAsync();
+        await using var requests = await NatsTests.SubscribeAsync(nats, $"ask.{_name}");
+        using var asker = await AskAsync(servers.Hub.Port, login: null, qos: 0, hasCorrelation: true);
+        var request = await NatsTests.NextAsync(requests);
+        var prefix = string.Join('.', request.ReplyTo!.Split('.')[..4]);
+        await using var leaf = new MqttServer { More = $$"""leafnodes { remotes: [ { url: "nats://denied:u@127.0.0.1:{{servers.LeafPort}}" } ] }""" };
+        await using var bystander = await leaf.ConnectNatsAsync();
+        await using var answers = await NatsTests.SubscribeAsync(bystander, $"{prefix}.>");
+        await Eventually.HoldsAsync(async () =>
+        {
+            await nats.PublishAsync($"{prefix}.probe", "probe");
+            return answers.Msgs.TryRead(out _);
+        });
+
+        await request.ReplyAsync("answer");
+        await nats.PublishAsync($"{prefix}.probe", "last");
+
+        await ExpectAnswerAsync(asker, hasCorrelation: true);
+        Assert.Equal("last", (await answers.Msgs.ReadAllAsync().FirstAsync(static message => message.Data != "probe")).Data);
+    }
+
     private static async Task AnswerAsync(Wire responder)
     {
         var properties = (await responder.ReceiveAsync()).Properties;

@@ -43,6 +43,20 @@ public sealed class ServerHeaderTests(SharedServer server)
         Assert.Equal(["1", "2", "3"], received.Where(static payload => payload != "probe"));
     }
 
+    [Fact]
+    public async Task A_property_with_a_name_of_the_servers_reaches_devices_and_is_no_header()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        await using var program = await NatsTests.SubscribeAsync(nats, _topic);
+        using var device = await ConnectAsync(server.Port, 5);
+        await device.SubscribeAsync(_topic, 1);
+        using var publisher = await ConnectAsync(server.Port, 5);
+        byte[] property = [0x26, .. Text("Bayou-Forwarded"), .. Text("own")];
+        await publisher.PublishAsync(_topic, "", properties: property);
+        Assert.Equal(property, (await device.ReceiveAsync()).Properties);
+        Assert.DoesNotContain("Bayou-Forwarded", (await NatsTests.NextAsync(program)).Headers!.Keys);
+    }
+
     /// <summary>A device would take it for the header that the server writes. A value with a space at its beginning travels in base64.</summary>
     [Fact]
     public async Task A_property_that_names_a_sender_is_dropped_also_in_base64()

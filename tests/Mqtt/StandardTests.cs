@@ -172,6 +172,17 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal("nothing was retained", await subscriber.TakeAsync());
     }
 
+    /// <summary>v3 3.8.4-4; v5 3.8.4-5.</summary>
+    [Theory, MemberData(nameof(All))]
+    public async Task A_filter_that_stands_twice_in_a_subscribe_is_greeted_twice(Broker broker, int version)
+    {
+        using var client = await ConnectAsync(await PortAsync(broker), version);
+        await client.PublishAsync(_topic, "value", retain: true);
+        Assert.Equal([0, 1], await client.SubscribeAsync([(_topic, 0), (_topic, 1)]));
+        var (first, second) = (await client.ReceiveAsync(), await client.ReceiveAsync());
+        Assert.Equal((0, true, 1, true), (first.Qos, first.IsRetained, second.Qos, second.IsRetained));
+    }
+
     [Theory, MemberData(nameof(All))]
     public async Task A_retained_message_comes_behind_the_older_ones_that_wait(Broker broker, int version)
     {

@@ -61,8 +61,36 @@ internal sealed class PubAck(string stream, string? domain)
         _ => ApiErrors.StreamStoreFailed(verdict.Detail),
     };
 
+    /// <summary>What the ack of another Bayou server says; null if the message is stored. One in doubt gets no ack.</summary>
+    public static PublishVerdict? VerdictOf(ReadOnlySpan<byte> ack)
+    {
+        if (!ack.StartsWith("{\"error\":{"u8))
+        {
+            return ack.StartsWith("{\"stream\":"u8) ? null : Unreadable;
+        }
+
+        try
+        {
+            var error = JsonSerializer.Deserialize(ack, ApiJson.Default.PubRefusal)!.Error;
+            var verdict = Refusals.Read(error.Description ?? "");
+            return error.ErrorCode == ApiErrors.ClusterNotAvail.ErrorCode ? new(Place: 0, PublishRefusal.LeadershipLost)
+                : Array.FindIndex(Passing, reason => ErrorOf(new(Place: 0, reason)) == error) is >= 0 and var place ? new(Place: 0, Passing[place])
+                : verdict with { NeverFits = error.Code != ApiErrors.ClusterNotAvail.Code };
+        }
+        catch (JsonException)
+        {
+            return Unreadable;
+        }
+    }
+
     /// <summary>Returns the ack for a refused message.</summary>
     public byte[] Refuse(ApiError error) => ApiJson.Write(new PubRefusal(error, stream, 0));
+
+    private static PublishVerdict Unreadable => new(Place: 0, PublishRefusal.Other, Detail: "its ack cannot be read") { IsInDoubt = true };
+
+    /// <summary>The refusals after which a message may be stored later, by this stream or the next of its subject.</summary>
+    private static PublishRefusal[] Passing =>
+        [PublishRefusal.TooManyMessages, PublishRefusal.TooManyBytes, PublishRefusal.TooManyOfSubject, PublishRefusal.AccountFull, PublishRefusal.ChannelEnded];
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 }

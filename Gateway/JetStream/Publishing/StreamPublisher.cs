@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -27,7 +28,6 @@ internal sealed partial class StreamPublisher(
     private readonly SetAsideLimit _announcements = new();
     private readonly Lock _gate = new();
     private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll, senders);
-    private string[] _subjects = stream.Subjects;
     private ChannelPublisher? _publisher;
     private AtomicBatches? _atomic;
     private FastBatches? _fast;
@@ -45,18 +45,7 @@ internal sealed partial class StreamPublisher(
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
-    public void Change(StreamSettings settings)
-    {
-        (var former, _subjects) = (_subjects, settings.Subjects);
-        _rules = RulesOf(stream.Name, settings, isKnownToAll, senders);
-
-        // An outbox still forwards what was published for it, whatever its subjects are by then.
-        if (!_rules.IsOutbox && Volatile.Read(ref _publisher) is { } publisher
-            && former.Except(_subjects, StringComparer.Ordinal).Any(lost => !Array.Exists(_subjects, kept => Wildcards.Covers(kept, lost))))
-        {
-            _ = publisher.LoseSubjectsAsync();
-        }
-    }
+    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll, senders);
 
     public void OnMessage(in PublishedMessage message)
     {
@@ -104,9 +93,9 @@ internal sealed partial class StreamPublisher(
         {
             // An error would tell the client that the message is not stored, which is unknown. The publish times out instead, as with nats-server.
         }
-        else if (verdict is { NeverFits: true } && ServerStreams.IsOfMqtt(stream.Name))
+        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || FarAcks.IsInbox(ackInbox)))
         {
-            // A leaf that keeps its streams of MQTT here would otherwise wait for room for ever.
+            // A leaf that keeps its streams of MQTT here, or a device in another cluster, would otherwise wait for room for ever.
             publisher.Publish(ackInbox, replyTo: [], Ack.Refuse(ApiErrors.StreamMessageExceedsMaximum));
         }
         else if (verdict is { Reason: not PublishRefusal.Duplicate } given)
@@ -130,12 +119,12 @@ internal sealed partial class StreamPublisher(
     }
 
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
-    public bool TryStore(StreamingConnection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    public bool TryStore(StreamingConnection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> publishedOn = default)
     {
         var connection = OnReadLoop(sender) ?? (ReservedHeaders.IsEvent(message.Subject) ? _events : _server);
         var channel = Open();
         connection.OnPublishIssued(message.Cost);
-        if (channel.TryAdd(connection, message, ackInbox))
+        if (channel.TryAddCaptured(connection, message, ackInbox, publishedOn))
         {
             SendLater(connection, channel);
             return true;
@@ -178,7 +167,7 @@ internal sealed partial class StreamPublisher(
         var sender = ConnectionOf(message);
         if (isFinal && OnReadLoop(sender)?.Refusals is { } notes)
         {
-            notes.Add(new RefusedPublish(notes.Ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: error.Description)) { IsFinal = true });
+            notes.Add(RefuseForGood(notes.Ticket, error));
         }
         else
         {
@@ -208,6 +197,9 @@ internal sealed partial class StreamPublisher(
         : message.IsCaptured ? StreamingConnection.Of(sender).Captured
         : StreamingConnection.Of(sender);
 
+    private static RefusedPublish RefuseForGood(int ticket, ApiError error) =>
+        new(ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: error.Description)) { IsFinal = true };
+
     private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll, SenderPolicy? senders) =>
         new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll, senders);
 
@@ -216,9 +208,10 @@ internal sealed partial class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
+    /// <summary>A message with a ticket is not held, since nobody would see whether the new home stores it. The stream refuses it, and it waits.</summary>
     private void TakeOrHold(in PublishedMessage message)
     {
-        if (_held is not { } held || !held.TryTake(message, this, ConnectionOf(message)))
+        if (_held is not { } held || ConnectionOf(message)?.Refusals is { Ticket: not RefusalNotes.NoTicket } || !held.TryTake(message, this, ConnectionOf(message)))
         {
             Take(message);
         }
@@ -254,12 +247,12 @@ internal sealed partial class StreamPublisher(
         {
             Refuse(message, refusal);
         }
-        else if (rules.NeverFits(stored) && ConnectionOf(message)?.Refusals is not null)
+        else if (rules.NeverFits(stored) && (ConnectionOf(message)?.Refusals is not null || FarAcks.IsInbox(message.ReplyTo)))
         {
             // The leader would answer as for a full stream, and this sender would wait for room for ever.
             Refuse(message, ApiErrors.StreamMessageExceedsMaximum);
         }
-        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo))
+        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo, message.Subject))
         {
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
             TellUnheard(message, PublishBacklog.IsFull);
@@ -303,7 +296,17 @@ internal sealed partial class StreamPublisher(
     {
         lock (_gate)
         {
-            return _publisher ??= open(this);
+            if (_publisher is null)
+            {
+                // An outbox still forwards what was published for it, whatever its subjects are by then.
+                _publisher = open(this);
+                _publisher.Capture = _rules.IsOutbox ? null : this;
+
+                // The streams of MQTT keep the order themselves, also for those who publish to them from afar.
+                _publisher.KeepsRunsTogether = !ServerStreams.IsOfMqtt(stream.Name);
+            }
+
+            return _publisher;
         }
     }
 }

@@ -258,6 +258,12 @@ internal sealed partial class StreamCatalog(
         }
 
         Replace(stream.Name, stream, router, [.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
+        publisher.OnSubscribed(subscriptions);
+        if (former is not null && former.Publisher != publisher)
+        {
+            former.Publisher.OnGone();
+        }
+
         if (former is not null && former.Stream.Channel != stream.Channel)
         {
             Senders?.Set(former.Stream.Channel, isOn: false);
@@ -286,6 +292,7 @@ internal sealed partial class StreamCatalog(
         {
             entry.Publisher.FollowMove(settings: null);
             Replace(stream, settings: null, entry.Router, entry.Subscriptions, []);
+            entry.Publisher.OnGone();
             entry.Acks?.Dispose();
             Senders?.Set(entry.Stream.Channel, isOn: false);
         }

@@ -1,11 +1,15 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
@@ -14,8 +18,9 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// Subscribes to the subjects of the streams that this cluster does not serve, and sends each publish to the stream's home. The client's server picks one home,
 /// since routing by interest would deliver to every cluster that claims the subject. Changed under the directory's lock; read on any thread.
 /// </summary>
-internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain)
+internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, PublishBacklog backlog, string? domain, TimeProvider time)
 {
+    private readonly ConditionalWeakTable<SubjectRouter, Lazy<FarAcks>> _acks = [];
     private readonly ConcurrentDictionary<string, Route> _routes = new(StringComparer.Ordinal);
 
     /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of. Set before the directory is followed.</summary>
@@ -30,6 +35,31 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
     /// <summary>The receiver of a publish that has come from another cluster for a stream that is not served here; null if there is no such stream.</summary>
     public IInternalSubscriber? FindOnward(string key, int hops) => _routes.GetValueOrDefault(key)?.Senders[hops];
+
+    /// <summary>The way to a stream, if this cluster does not serve it and it takes that subject.</summary>
+    public FarPublisher? FindCapturing(string key, ReadOnlySpan<byte> subject) =>
+        _routes.GetValueOrDefault(key) is { } route && !route.IsTakenByOtherStream(subject) && route.FindSubscription(subject) is not null ? route.Far : null;
+
+    public bool ReachesHome(string key) => Find(key) is { } entry && calls.Reaches(entry.Home);
+
+    /// <summary>Sends a message to its stream's home before it returns, and waits for the ack. The result is null if it is stored.</summary>
+    public Task<PublishVerdict?> AskHomeAsync(string key, SubjectRouter router, HeldRecord held)
+    {
+        if (_routes.GetValueOrDefault(key) is not { } route)
+        {
+            return Task.FromResult<PublishVerdict?>(new(Place: 0, PublishRefusal.ChannelEnded));
+        }
+
+        var address = HomeAddress.OfPublish(key, hops: 1);
+        if (route.Entry.NoAck)
+        {
+            var isSent = TrySend(route, FarPublisher.MessageOf(held), address);
+            return Task.FromResult<PublishVerdict?>(isSent ? null : new(Place: 0, PublishRefusal.LeadershipLost));
+        }
+
+        var acks = _acks.GetValue(router, account => new(() => new FarAcks(account, time))).Value;
+        return acks.AskAsync(inbox => TrySend(route, FarPublisher.MessageOf(held) with { ReplyTo = inbox }, address));
+    }
 
     /// <summary>Follows a change of the directory.</summary>
     public void Follow(DirectoryView view, Func<string, bool> isServed)
@@ -61,7 +91,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
             known = null;
         }
 
-        var route = entry is null ? null : known is not null && known.Entry.Subjects.SequenceEqual(entry.Subjects) ? known : new Route(this, entry, router);
+        var route = entry is null ? null
+            : known is not null && known.Entry.Subjects.SequenceEqual(entry.Subjects) ? known
+            : new Route(this, entry, router, known?.Far ?? new FarPublisher(this, key, router, backlog));
         if (route is not null)
         {
             route.Entry = entry!;
@@ -87,10 +119,12 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
     private void HoldBack(Route route, IPublisher publisher) => calls.HoldBack(publisher, route.Entry.Home);
 
+    private bool TrySend(Route route, in PublishedMessage message, byte[] address) => calls.TrySend(route.Entry.Home, route.Replies, message, address);
+
     private void Send(Route route, in PublishedMessage message, byte[]? address)
     {
         var entry = route.Entry;
-        if (address is null || !(calls.TrySend(entry.Home, route.Replies, message, address) || IsTakenByInterest(route, message)))
+        if (address is null || !(TrySend(route, message, address) || IsTakenByInterest(route, message)))
         {
             (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
             if (entry.NoAck || message.ReplyTo.IsEmpty)
@@ -115,16 +149,13 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
             return false;
         }
 
-        foreach (var subscription in route.Subscriptions)
-        {
-            if (Wildcards.Matches(subscription.Subject, message.Subject))
-            {
-                return home.HasAnnounced(route.Router, subscription.Subject);
-            }
-        }
-
-        return false;
+        return route.FindSubscription(message.Subject) is { } subscription && home.HasAnnounced(route.Router, subscription.Subject);
     }
+
+    /// <summary>The publisher's connection, if it waits for the fate of this message and has no inbox for that.</summary>
+    private StreamingConnection? FindWaiting(Route route, in PublishedMessage message) =>
+        message is { IsCaptured: false, Publisher: ClientConnection { StreamingState: StreamingConnection sender } }
+        && sender.Refusals is { Ticket: not RefusalNotes.NoTicket } && calls.FindApart(route.Entry.Home) is null ? sender : null;
 
     private sealed class Route
     {
@@ -133,9 +164,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         /// <summary>Subjects whose messages another stream takes.</summary>
         public volatile byte[][] Preferred = [];
 
-        public Route(PublishRoutes routes, DirectoryEntry entry, SubjectRouter router)
+        public Route(PublishRoutes routes, DirectoryEntry entry, SubjectRouter router, FarPublisher far)
         {
-            (Entry, Router, Replies) = (entry, router, new InternalPublishers(router));
+            (Entry, Router, Replies, Far) = (entry, router, new InternalPublishers(router), far);
             Acks = routes.ExpectAcks(ChannelKey.Parse(entry.Key));
             Senders = [.. Enumerable.Range(0, HomeAddress.MaxHops + 1).Select(hops => new Sender(routes, this, hops))];
             Subscriptions =
@@ -155,9 +186,38 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         public Sender[] Senders { get; }
 
         public InternalSubscription[] Subscriptions { get; }
+
+        /// <summary>Stays when the subjects change, since the messages that wait for it keep their order by it.</summary>
+        public FarPublisher Far { get; }
+
+        public InternalSubscription? FindSubscription(ReadOnlySpan<byte> subject)
+        {
+            foreach (var subscription in Subscriptions)
+            {
+                if (Wildcards.Matches(subscription.Subject, subject))
+                {
+                    return subscription;
+                }
+            }
+
+            return null;
+        }
+
+        public bool IsTakenByOtherStream(ReadOnlySpan<byte> subject)
+        {
+            foreach (var pattern in Preferred)
+            {
+                if (Wildcards.Matches(pattern, subject))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
     }
 
-    private sealed class Sender(PublishRoutes routes, Route route, int hops) : IInternalSubscriber
+    private sealed class Sender(PublishRoutes routes, Route route, int hops) : IInternalSubscriber, IStreamSuccessor
     {
         private readonly byte[]? _address = hops < HomeAddress.MaxHops ? HomeAddress.OfPublish(route.Entry.Key, hops + 1) : null;
         private readonly byte[]? _serverAddress = hops < HomeAddress.MaxHops ? HomeAddress.OfServerPublish(route.Entry.Key, hops + 1) : null;
@@ -168,12 +228,16 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
         public void OnMessage(in PublishedMessage message)
         {
-            foreach (var subject in hops == 0 ? route.Preferred : [])
+            if (hops == 0 && route.IsTakenByOtherStream(message.Subject))
             {
-                if (Wildcards.Matches(subject, message.Subject))
-                {
-                    return;
-                }
+                return;
+            }
+
+            if (routes.FindWaiting(route, message) is { } sender)
+            {
+                sender.OnPublishIssued(cost: 0);
+                route.Far.TryAdd(sender, FarPublisher.RecordOf(message), ackInbox: []);
+                return;
             }
 
             if (StreamingConnection.IsReplyForOthers(message))
@@ -193,5 +257,8 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         }
 
         public void OnReadCompleted(IPublisher publisher) => routes.HoldBack(route, publisher);
+
+        public RefusedPublish? TakeOver(in PublishedMessage message) => route.IsTakenByOtherStream(message.Subject) ? null
+            : new(Ticket: 0, new PublishVerdict(Place: 0, PublishRefusal.None), route.Far, FarPublisher.RecordOf(message).Hold());
     }
 }

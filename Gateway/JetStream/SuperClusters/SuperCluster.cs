@@ -33,7 +33,7 @@ internal sealed partial class SuperCluster
         Calls = new HomeCalls(mesh, isServing, settings, time);
         Stored = new StoredLists(grains, time);
         Exchange = new ListExchange(Name, Calls, Stored, grains, time, logger);
-        Publishes = new PublishRoutes(accounts, Calls, backlog, domain);
+        Publishes = new PublishRoutes(accounts, Calls, backlog, domain, time);
         Directory = new StreamDirectory(Name, Stored, Exchange, Publishes);
         Names = new NameClaims(Directory, Exchange, Calls, grains, time);
         Usage = new RemoteUsage(Directory, Calls, grains, time);

@@ -19,6 +19,9 @@ internal interface IHeldPublisher
     /// <summary>The message for the next try; null if it is a retained one whose topic has got a later value meanwhile. It then counts as stored.</summary>
     ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, long run);
 
+    /// <inheritdoc cref="ISubjectCapture.Redirect"/>
+    RefusedPublish? Redirect(RefusedPublish waiting);
+
     /// <summary>Called when a message is stored that has waited together with a retained one, or is one itself.</summary>
     void OnStored(RefusedPublish refused, HeldSince since);
 
@@ -33,8 +36,9 @@ internal interface IHeldPublisher
 }
 
 /// <summary>
-/// The messages of one client that a stream cannot take now. Each is sent again, to that stream alone, until it is stored. Its acknowledgement waits for that,
-/// and so do all later ones, which must keep their order. Up to a limit the connection is read meanwhile, so its pings are answered. Any thread.
+/// The messages of one client that a stream cannot take now. Each is sent again, to that stream or its successor alone, until it is stored. Its acknowledgement
+/// waits for that, and so do all later ones, which must keep their order. Up to a limit the connection is read meanwhile, so its pings are answered.
+/// Any thread.
 /// </summary>
 internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clientNotes, TimeProvider time)
 {
@@ -47,11 +51,18 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private readonly StreamingConnection _sender = new() { Refusals = new RefusalNotes { IsRepeating = true } };
     private readonly List<Copy> _copies = [];
     private readonly Queue<Answer> _answers = new();
+
+    /// <summary>The streams that have refused a try or are lost, and get no try before the pause is over. Used by the loop alone.</summary>
+    private readonly HashSet<IPublishTarget> _resting = [];
+
     private TaskCompletionSource? _room;
     private TaskCompletionSource? _answered;
     private long _bytes;
     private bool _isRunning;
     private volatile bool _isStopped;
+
+    /// <summary>Whether a stream that was still there has refused one of the messages, since the last time that none waited.</summary>
+    private volatile bool _hasWaited;
 
     /// <summary>Whether an acknowledgement that is sent now would overtake one that waits.</summary>
     public bool IsBusy => Volatile.Read(ref _isRunning);
@@ -111,7 +122,12 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 _bytes += copy.Cost;
             }
 
-            NameChannels();
+            NameWaiting();
+            if (!_isRunning || waiting.Exists(HasToWait))
+            {
+                _hasWaited = waiting.Exists(HasToWait);
+            }
+
             if (!_isRunning)
             {
                 _isRunning = true;
@@ -125,15 +141,20 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Gives up what waits. It has no acknowledgement, so the client sends it again on its next connection.</summary>
     public void Stop() => _isStopped = true;
 
+    private static bool HasToWait(RefusedPublish refused) => refused.Verdict.Reason is not (PublishRefusal.None or PublishRefusal.ChannelEnded);
+
     /// <summary>Leaves out the messages for streams that have lost their leader and have none yet. A try that is left in doubt ends the connection.</summary>
-    private static async Task<List<Copy>> KeepLedAsync(List<Copy> burst)
+    private async Task<List<Copy>> KeepLedAsync(List<Copy> burst)
     {
         foreach (var channel in burst.Where(static copy => copy.LacksLeader).Select(static copy => copy.Refused.Channel!).Distinct())
         {
-            burst = await channel.HasLeaderAsync() ? burst : burst.FindAll(copy => copy.Refused.Channel != channel);
+            if (!await channel.HasLeaderAsync())
+            {
+                _resting.Add(channel);
+            }
         }
 
-        return burst;
+        return burst.FindAll(copy => !_resting.Contains(copy.Refused.Channel!));
     }
 
     private async Task RunAsync()
@@ -142,22 +163,32 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         {
             var (backoff, length) = (new Backoff(CallTimes.Of(time).JobPause / 20, CallTimes.Of(time).JobPause), 1);
             var reviewed = time.GetTimestamp();
-            while (TryChooseBurst(length, out var burst))
+            Task? pause = null;
+            _resting.Clear();
+
+            // The burst is chosen first, since a later message in it may wait for the successor of a stream that has just gone.
+            while (TryChooseBurst(length, out var burst) && (!RedirectLost() || TryChooseBurst(length, out burst)))
             {
+                pause ??= _resting.Count > 0 ? Task.Delay(backoff.Next(), time) : null;
                 if (time.GetElapsedTime(reviewed) >= RetainedMessages.ReviewInterval)
                 {
                     await RemoveOutdatedAsync();
                     reviewed = time.GetTimestamp();
                 }
-                else if (await KeepLedAsync(burst) is [_, ..] led && await TryStoreAsync(led) && led.Count == burst.Count)
+                else if (pause is not null && (burst is [] || pause.IsCompleted))
                 {
-                    backoff.Reset();
-                    length = Math.Min(2 * length, MaxBurst);
+                    await pause;
+                    _resting.Clear();
+                    (pause, length) = (null, 1);
                 }
                 else
                 {
-                    length = 1;
-                    await Task.Delay(backoff.Next(), time);
+                    await StoreAsync(await KeepLedAsync(burst));
+                    length = Math.Min(2 * length, MaxBurst);
+                    if (_resting.Count == 0)
+                    {
+                        backoff.Reset();
+                    }
                 }
             }
         }
@@ -167,7 +198,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
     }
 
-    /// <summary>Sends the acknowledgements that are due, and chooses the oldest messages of each stream; false once nothing waits.</summary>
+    /// <summary>Sends the acknowledgements that are due, and chooses the oldest messages of each stream that does not rest; false once nothing waits.</summary>
     private bool TryChooseBurst(int length, out List<Copy> burst)
     {
         while (true)
@@ -177,15 +208,16 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             {
                 if (_isStopped || !_answers.TryPeek(out due) || due.OpenCount > 0)
                 {
-                    burst = _isStopped ? [] : [.. _copies.GroupBy(static copy => copy.Refused.Channel).SelectMany(copies => copies.Take(length))];
-                    _isRunning = burst.Count > 0 || _isStopped;
+                    var streams = _copies.GroupBy(static copy => copy.Refused.Channel!).Where(copies => !_resting.Contains(copies.Key));
+                    burst = [.. streams.SelectMany(copies => copies.Take(length))];
+                    _isRunning = _copies.Count > 0 || _isStopped;
                     if (!IsFull)
                     {
                         _room?.SetResult();
                         _room = null;
                     }
 
-                    return burst.Count > 0;
+                    return _copies.Count > 0 && !_isStopped;
                 }
             }
 
@@ -201,6 +233,60 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 }
             }
         }
+    }
+
+    /// <summary>
+    /// Lets the messages that have lost their stream wait for its successor, in their places; false if there are none. An operator who replaces a stream
+    /// needs two requests, so a successor has the time of one call to appear. A message that has merely met the deletion is like one that comes a moment later.
+    /// </summary>
+    private bool RedirectLost()
+    {
+        List<Copy> lost;
+        lock (_gate)
+        {
+            foreach (var copy in _copies)
+            {
+                copy.LostAt = copy.Refused.HasLostItsStream ? copy.LostAt ?? time.GetTimestamp() : null;
+            }
+
+            lost = _copies.FindAll(static copy => copy.LostAt is not null);
+        }
+
+        if (lost is [])
+        {
+            return false;
+        }
+
+        HashSet<Copy> done = [];
+        var isBehindOther = false;
+        foreach (var copy in lost)
+        {
+            // The successor may appear at any moment, and must not get a message before an earlier one that has found none.
+            var next = isBehindOther ? copy.Refused : client.Redirect(copy.Refused);
+            if (ReferenceEquals(next, copy.Refused))
+            {
+                if (isBehindOther || (_hasWaited && time.GetElapsedTime(copy.LostAt!.Value) < CallTimes.Of(time).Timeout))
+                {
+                    isBehindOther = true;
+                    _resting.Add(copy.Refused.Channel!);
+                    continue;
+                }
+            }
+            else if (next is { CanWait: true })
+            {
+                (copy.Refused, copy.LacksLeader, copy.LostAt) = (next, false, null);
+                continue;
+            }
+            else if (next is not null)
+            {
+                Judge(copy, next);
+            }
+
+            done.Add(copy);
+        }
+
+        Remove(done);
+        return true;
     }
 
     /// <summary>Only the oldest messages are tried, but each retained one must see that its topic was cleared while the stream still shows that.</summary>
@@ -222,8 +308,8 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private Task<HeldRecord?[]> RenewAsync(IEnumerable<Copy> copies) =>
         Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, _sender.Refusals!.Run).AsTask()));
 
-    /// <summary>Sends messages again; false if one of them still finds no room.</summary>
-    private async Task<bool> TryStoreAsync(List<Copy> burst)
+    /// <summary>Sends messages again, and removes those that need no further try.</summary>
+    private async Task StoreAsync(List<Copy> burst)
     {
         var notes = _sender.Refusals!;
         notes.BeginRun();
@@ -235,21 +321,17 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 continue;
             }
 
-            if (copy.Refused.MayBelongElsewhere)
-            {
-                // Only a new publish finds the streams that capture it now, and an acknowledgement would claim that they have it.
-                notes.Add(new RefusedPublish(ticket, new PublishVerdict(Place: 0, PublishRefusal.Other, Detail: "the stream has given up subjects")));
-                continue;
-            }
-
             notes.Ticket = ticket;
             _sender.OnPublishIssued(message.Cost);
             if (!copy.Refused.Channel!.TryAdd(_sender, message, ackInbox: []))
             {
                 _sender.OnPublishRefused(message.Cost);
             }
+        }
 
-            copy.Refused.Channel.SendSoon();
+        foreach (var channel in burst.Select(static copy => copy.Refused.Channel!).Distinct())
+        {
+            channel.SendSoon();
         }
 
         await _sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, time);
@@ -267,10 +349,19 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             {
                 done.Remove(copy);
                 copy.LacksLeader = refused.Verdict.Reason == PublishRefusal.LeadershipLost;
+                if (HasToWait(refused))
+                {
+                    _hasWaited = true;
+                }
+
+                if (refused.Verdict.Reason != PublishRefusal.None)
+                {
+                    _resting.Add(refused.Channel!);
+                }
             }
-            else if (client.Judge(refused, isAcknowledged: copy.Answer is not null) is var reason && copy.Answer is { } answer)
+            else
             {
-                answer.Ack = answer.Ack with { Reason = reason };
+                Judge(copy, refused);
             }
         }
 
@@ -283,7 +374,15 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
 
         Remove(done);
-        return done.Count == burst.Count;
+    }
+
+    private void Judge(Copy copy, RefusedPublish refused)
+    {
+        var reason = client.Judge(refused, isAcknowledged: copy.Answer is not null);
+        if (copy.Answer is { } answer)
+        {
+            answer.Ack = answer.Ack with { Reason = reason };
+        }
     }
 
     private void Remove(HashSet<Copy> done)
@@ -297,17 +396,17 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             }
 
             _copies.RemoveAll(done.Contains);
-            NameChannels();
+            NameWaiting();
         }
     }
 
     /// <summary>Under the lock.</summary>
-    private void NameChannels() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused.Channel!).Distinct()]);
+    private void NameWaiting() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused)]);
 
     /// <summary>A message as one stream is to store it.</summary>
     private sealed class Copy(RefusedPublish refused, Answer? answer, HeldSince? since)
     {
-        public RefusedPublish Refused => refused;
+        public RefusedPublish Refused { get; set; } = refused;
 
         public HeldSince? Since => since;
 
@@ -315,6 +414,9 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         public Answer? Answer => answer;
 
         public int Cost { get; } = refused.Message!.Message.Cost;
+
+        /// <summary>The timestamp since which it has had no stream.</summary>
+        public long? LostAt { get; set; }
 
         /// <summary>Whether its last try has found no leader.</summary>
         public bool LacksLeader { get; set; } = refused.Verdict.Reason == PublishRefusal.LeadershipLost;

@@ -37,8 +37,12 @@ internal sealed partial class MqttConnection : IHeldPublisher
     /// <summary>Time for the answers of a round to reach the client. Those that miss it are given at once on the next connection.</summary>
     private TimeSpan AnswerTime => CallTimes.Of(Time).StepTimeout / 2;
 
-    /// <summary>A server that cannot reach the streams of MQTT itself may be cut off, so its clients had better connect to another.</summary>
+    /// <summary>
+    /// A message for a deleted stream waits until this server knows who has its subject now. A server that cannot reach the streams of MQTT itself may be cut
+    /// off, so its clients had better connect to another.
+    /// </summary>
     public bool HoldsBack(RefusedPublish refused) => refused is { CanWait: true, IsFinal: false }
+        or { Channel.Capture: not null, Verdict.Reason: PublishRefusal.ChannelEnded }
         || (refused is { Channel: not null, Verdict: { Reason: PublishRefusal.LeadershipLost or PublishRefusal.Restoring, IsInDoubt: false } }
             && !_account!.Stores.Log.Stream.HasRefused(refused) && !_account.Stores.Retained.HasRefused(refused));
 
@@ -60,6 +64,8 @@ internal sealed partial class MqttConnection : IHeldPublisher
         return refused.IsFinal || !isAcknowledged ? ReasonCode.ImplementationSpecificError
             : throw new MqttException(ReasonCode.QuotaExceeded, $"a stream has not stored a message: {PubAck.ErrorOf(refused.Verdict).Description}");
     }
+
+    RefusedPublish? IHeldPublisher.Redirect(RefusedPublish waiting) => waiting.Channel!.Capture!.Redirect(waiting, Connection);
 
     void IHeldPublisher.Acknowledge(AckPacket ack)
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using Bayou.Gateway.Mqtt.Sessions;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -19,6 +18,9 @@ internal sealed partial class MqttConnection
 
     /// <summary>A request whose response topic and correlation data are longer is answered without the data.</summary>
     private const int MaxRequestBytes = 1024;
+
+    /// <summary>Room in a service's control line for what stands beside the subject of its answer.</summary>
+    private const int AnswerLineBytes = 32;
 
     private OpenRequests? _requests;
 
@@ -65,14 +67,14 @@ internal sealed partial class MqttConnection
     private byte[]? ReplySubjectOf(in ConnectionProperties properties)
     {
         var subject = properties.ResponseSubject!;
-        if (properties.Correlation is not { } correlation || subject.Length + correlation.Length > MaxRequestBytes)
+        if (properties.Correlation is { } correlation && subject.Length + correlation.Length <= MaxRequestBytes && Chance.SecretHex(16) is var request
+            && _account!.Owners.ReplySubjectOf(_key!, request, subject) is var own && own.Length <= _maxSubjectBytes - AnswerLineBytes)
         {
-            return subject.Length > _maxSubjectBytes || IsReserved(subject) || SubjectRules.IsReservedReply(subject) ? null : subject;
+            LazyInitializer.EnsureInitialized(ref _requests).Add(request, properties);
+            return own;
         }
 
-        var request = Chance.SecretHex(16);
-        LazyInitializer.EnsureInitialized(ref _requests).Add(request, properties);
-        return Encoding.ASCII.GetBytes(_account!.Owners.ReplySubjectOf(_key!, request));
+        return subject.Length > _maxSubjectBytes || IsReserved(subject) || SubjectRules.IsReservedReply(subject) ? null : subject;
     }
 
     private sealed class OpenRequests

@@ -110,16 +110,22 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
-    /// <param name="subscriptions">The subscriptions.</param>
+    /// <param name="subscriptions">The subscriptions. A filter that stands more than once gets its messages as often.</param>
     /// <param name="until">The end of the retained messages once these had begun. They get later ones as new messages.</param>
     /// <param name="logEnd">The end of the log just after that. Messages up to it may be older than a retained one, and are sent first.</param>
     public void Resume(IEnumerable<SessionSubscription> subscriptions, ulong until, ulong logEnd)
     {
         lock (_gate)
         {
-            foreach (var subscription in subscriptions)
+            foreach (var ofFilter in subscriptions.GroupBy(static one => one.Record.Filter, StringComparer.Ordinal))
             {
-                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription, until, logEnd) { After = subscription.Record.RetainedAfter ?? 0 };
+                RetainedRead? first = null;
+                foreach (var subscription in ofFilter.Reverse())
+                {
+                    first = new RetainedRead(subscription, until, logEnd) { After = subscription.Record.RetainedAfter ?? 0, Next = first };
+                }
+
+                _retainedReads[ofFilter.Key] = first!;
             }
 
             _resumeCount++;
@@ -563,6 +569,10 @@ internal sealed partial class Session : ILogReader
         {
             read.After = after;
         }
+        else if (read.Next is { } again)
+        {
+            _retainedReads[record.Filter] = again;
+        }
         else
         {
             _retainedReads.Remove(record.Filter);
@@ -780,6 +790,9 @@ internal sealed partial class Session : ILogReader
         public SessionSubscription Subscription => subscription;
 
         public ulong After { get; set; }
+
+        /// <summary>The read for the same filter, if that stands again in the same SUBSCRIBE.</summary>
+        public RetainedRead? Next { get; init; }
 
         /// <summary>The only subject to read; null for all of the filter.</summary>
         public string? Subject { get; init; }

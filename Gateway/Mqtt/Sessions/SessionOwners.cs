@@ -39,21 +39,19 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 {
     private const string Prefix = "$MQTT.server.";
 
-    /// <summary>Services that may answer requests at all may publish to inboxes, while the server's own subjects are best denied to them.</summary>
-    private const string ReplyPrefix = "_INBOX.mqtt.";
-
     private const int MaxTries = 8;
 
     /// <summary>A longer delay of a will is left to the sweeper, and needs no timer.</summary>
     private const int LongestTimerMilliseconds = 60_000;
 
+    private readonly string _replyPrefix = $"{Encoding.ASCII.GetString(SubjectRules.MqttAnswerPrefix)}{server}.reply.";
     private readonly Lock _gate = new();
     private readonly Dictionary<string, ISessionOwner> _owners = new(StringComparer.Ordinal);
     private readonly AwaitedReplies<string, bool> _asked = new();
     private long _askedCount;
 
     /// <summary>The subjects to subscribe this object to: one by which other servers see that this one lives, and those on which they reach it.</summary>
-    public string[] Subjects => [$"{Prefix}{server}", $"{Prefix}{server}.>", $"{ReplyPrefix}{server}.reply.>"];
+    public string[] Subjects => [$"{Prefix}{server}", $"{Prefix}{server}.>", $"{_replyPrefix}>"];
 
     /// <summary>The id of this server.</summary>
     public string Server => server;
@@ -71,8 +69,8 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
     private TimeSpan ReleaseTimeout => CallTimes.Of(stores.Time).StepTimeout;
 
-    /// <summary>The reply subject that leads to <see cref="ISessionOwner.Reply"/>.</summary>
-    public string ReplySubjectOf(string key, string request) => $"{ReplyPrefix}{server}.reply.{key}.{request}";
+    /// <summary>The reply subject that leads to <see cref="ISessionOwner.Reply"/>. It ends in its <see cref="SubjectRules.ResponseOf"/>.</summary>
+    public byte[] ReplySubjectOf(string key, string request, byte[] response) => [.. Encoding.ASCII.GetBytes($"{_replyPrefix}{key}.{request}."), .. response];
 
     public ISessionOwner? Find(string key)
     {
@@ -212,7 +210,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             case [_, _, _, "released", var number]:
                 _asked.Answer(number, true);
                 break;
-            case [_, _, _, "reply", var key, var request]:
+            case [_, _, _, "reply", var key, var request, ..]:
                 Find(key)?.Reply(request, message);
                 break;
         }

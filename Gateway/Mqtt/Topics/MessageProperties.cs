@@ -179,7 +179,7 @@ internal static class MessageProperties
         && !name.SequenceEqual("Nats-Stream"u8) && !name.StartsWith("Nats-Batch-"u8) && !name.StartsWith("Bayou-"u8)
         && !SenderHeader.IsMentioned(name);
 
-    private static bool IsSender(ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(name[Ascii.Trim(name)], "Bayou-Sender"u8);
+    private static bool IsSender(ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(name[Ascii.Trim(name)], SenderHeader.Name);
 
     /// <summary>Whether a header is the id that the server gives a message of QoS 2, which clients do not get as a property.</summary>
     private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>

@@ -37,11 +37,12 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
     /// <summary>The same by the permissions alone, whatever the fence keeps in.</summary>
     public bool Permit(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
         _sent is null || (hasDialed && IsServiceReply(subject) && !_sent.Denied.Match(subject))
-        || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, [])));
+        || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, []))
+            && (SubjectRules.ResponseOf(subject) is not { IsEmpty: false } response || !_sent.Denied.Match(response)));
 
     /// <summary>
-    /// Whether a pattern of the other server is too wide for a subject. No permission names the subject that stands in for a device's response topic, so only
-    /// the server of that device is to get the answer.
+    /// Whether a pattern of the other server is too wide for a subject. An allow list that names all inboxes does not mean the response topics of devices,
+    /// so only the server of the device is to get an answer.
     /// </summary>
     public bool IsTooWide(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject) =>
         _sent is not null && SubjectRules.IsMqttAnswer(subject) && !SubjectRules.IsMqttAnswer(pattern);

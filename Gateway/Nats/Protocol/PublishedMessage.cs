@@ -16,7 +16,7 @@ public readonly ref struct PublishedMessage
     public bool IsCaptured { get; init; }
 
     /// <summary>Whether it came from an account that does not share the details of its clients with this one.</summary>
-    internal bool IsAnonymous { get; init; }
+    public bool IsAnonymous { get; init; }
 
     /// <summary>Counts only for a message without a <see cref="Publisher"/>.</summary>
     public RequestRight Right { get; init; }

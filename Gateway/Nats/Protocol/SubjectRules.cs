@@ -8,6 +8,9 @@ public static class SubjectRules
     /// <summary>The separator between tokens.</summary>
     public const byte Separator = (byte)'.';
 
+    /// <summary>The tokens of <c>_INBOX.mqtt.SERVER.reply.SESSION.REQUEST</c>.</summary>
+    private const int MqttAnswerTokens = 6;
+
     /// <summary>The beginning of the subjects on which MQTT messages of QoS 1 and 2 travel a second time.</summary>
     public static ReadOnlySpan<byte> MqttCopyPrefix => "$MQTT.msgs."u8;
 
@@ -16,6 +19,9 @@ public static class SubjectRules
 
     /// <summary>The subjects on which a leaf without JetStream writes and reads the streams of MQTT at its hub. They carry messages of any topic.</summary>
     public static ReadOnlySpan<byte> MqttAtHubPrefix => "$MQTT.at."u8;
+
+    /// <summary>Answers to devices begin so. Services that may answer at all may publish to inboxes, while the server's own subjects are best denied.</summary>
+    public static ReadOnlySpan<byte> MqttAnswerPrefix => "_INBOX.mqtt."u8;
 
     private static ReadOnlySpan<byte> GatewayReplyPrefix => "_GR_."u8;
 
@@ -97,8 +103,20 @@ public static class SubjectRules
     public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) => subject.StartsWith(MqttCopyPrefix) ? subject[MqttCopyPrefix.Length..] : default;
 
     /// <summary>Whether a subject is one on which a server takes the answer to a device's request, or the pattern of all those of one server.</summary>
-    public static bool IsMqttAnswer(ReadOnlySpan<byte> subject) => MayBeReserved(subject) && subject.StartsWith("_INBOX.mqtt."u8)
-        && !subject.StartsWith("_INBOX.mqtt.*."u8) && Wildcards.MatchesStored("*.*.*.reply.>"u8, subject);
+    public static bool IsMqttAnswer(ReadOnlySpan<byte> subject) => MayBeReserved(subject) && subject.StartsWith(MqttAnswerPrefix)
+        && !subject[MqttAnswerPrefix.Length..].StartsWith("*."u8) && Wildcards.MatchesStored("*.*.*.reply.>"u8, subject);
+
+    /// <summary>The subject of the response topic for which such a subject stands; empty for any other subject, and for that of an older server.</summary>
+    public static ReadOnlySpan<byte> ResponseOf(ReadOnlySpan<byte> subject)
+    {
+        var rest = IsMqttAnswer(subject) ? subject : default;
+        for (var token = 0; token < MqttAnswerTokens; token++)
+        {
+            rest = rest.IndexOf(Separator) is >= 0 and var dot ? rest[(dot + 1)..] : default;
+        }
+
+        return rest;
+    }
 
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 

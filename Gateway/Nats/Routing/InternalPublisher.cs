@@ -96,6 +96,10 @@ public sealed class InternalPublisher
     /// <summary>Whether a part of this server, such as a stream or an imported service, would get a message to this subject.</summary>
     internal bool ReachesServer(ReadOnlySpan<byte> subject) => _dispatcher.Match(subject).Internals.Length > 0;
 
+    /// <summary>The parts of this server that subscribe to a subject, each once.</summary>
+    internal IInternalSubscriber[] FindSubscribers(ReadOnlySpan<byte> subject) =>
+        [.. _dispatcher.Match(subject).Internals.Select(static one => one.Subscriber).OfType<IInternalSubscriber>().Distinct()];
+
     /// <summary>Whether a message to this subject would go to another server.</summary>
     internal bool IsRelayed(ReadOnlySpan<byte> subject) => _dispatcher.Match(subject).IsRelayed;
 

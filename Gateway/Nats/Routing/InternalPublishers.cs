@@ -64,6 +64,15 @@ public sealed class InternalPublishers(SubjectRouter router)
         return reaches;
     }
 
+    /// <inheritdoc cref="InternalPublisher.FindSubscribers"/>
+    public IInternalSubscriber[] FindSubscribers(ReadOnlySpan<byte> subject)
+    {
+        var publisher = Rent();
+        var subscribers = publisher.FindSubscribers(subject);
+        Return(publisher);
+        return subscribers;
+    }
+
     /// <summary>Whether a request may be meant for the other end of a leaf connection, so that this server must not say that it has no responder.</summary>
     public bool MayBeForLeaf(in PublishedMessage request) => router.HasLeaves && (request.Publisher is LeafPeer || IsRelayed(request.Subject));
 

@@ -8,11 +8,15 @@ internal static class BirthCertificates
 {
     private const string Prefix = "$sparkplug.certificates.";
 
-    /// <summary>The topics <c>spBv1.0/group/NBIRTH/node</c> and <c>spBv1.0/group/DBIRTH/node/device</c>.</summary>
-    private static readonly string[] Births = ["spBv1//0.*.NBIRTH.*", "spBv1//0.*.DBIRTH.*.*"];
+    private static readonly string[] Births = [Encoding.ASCII.GetString(NodeBirths), Encoding.ASCII.GetString(DeviceBirths)];
 
-    public static bool IsBirth(ReadOnlySpan<byte> subject) => subject.StartsWith("spBv1//0."u8)
-        && (Wildcards.MatchesStored("*.*.NBIRTH.*"u8, subject) || Wildcards.MatchesStored("*.*.DBIRTH.*.*"u8, subject));
+    /// <summary>The topics <c>spBv1.0/group/NBIRTH/node</c> and <c>spBv1.0/group/DBIRTH/node/device</c>.</summary>
+    private static ReadOnlySpan<byte> NodeBirths => "spBv1//0.*.NBIRTH.*"u8;
+
+    private static ReadOnlySpan<byte> DeviceBirths => "spBv1//0.*.DBIRTH.*.*"u8;
+
+    public static bool IsBirth(ReadOnlySpan<byte> subject) =>
+        subject.StartsWith("spBv1"u8) && (Wildcards.MatchesStored(NodeBirths, subject) || Wildcards.MatchesStored(DeviceBirths, subject));
 
     /// <summary>The subject of the certificate of a birth.</summary>
     public static byte[] SubjectOf(ReadOnlySpan<byte> birth) => [.. Encoding.ASCII.GetBytes(Prefix), .. birth];

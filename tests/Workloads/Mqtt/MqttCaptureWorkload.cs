@@ -136,14 +136,13 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         }
     }
 
-    /// <summary>A device that uses only QoS 0 waits for no acknowledgement, so the manual gives no reason to end its connection.</summary>
+    /// <summary>A refusal ends a connection only if a stream fails, or if far more waits than a meter sends.</summary>
     private void CheckThrownOut(Device device)
     {
-        if (_highestQos.GetValueOrDefault(device, -1) == 0 && device.Line.Connections.Find(one => one is { AcceptedAt: not null, Reason: Reason.QuotaExceeded }
+        if (_highestQos.ContainsKey(device) && device.Line.Connections.Find(one => one is { AcceptedAt: not null, Reason: Reason.QuotaExceeded }
                 && Fleet.WasSteady(Fleet.Site, one.EndedAt!.Value, one.EndedAt.Value)) is { } connection)
         {
-            Ledger.Report(
-                "mqtt device: is thrown out, for a message of QoS 0 that a stream refuses", $"{device.Name} at {connection.EndedAt?.TotalSeconds:F3} s");
+            Ledger.Report("mqtt device: is thrown out, for a message that a stream refuses", $"{device.Name} at {connection.EndedAt?.TotalSeconds:F3} s");
         }
     }
 

@@ -44,6 +44,20 @@ public sealed class ChannelPublisherTests
     }
 
     [Fact]
+    public async Task PublishForADeletedStream_IsRefused_AndNotSentToTheNextOfItsName()
+    {
+        var (channel, client) = (new LocalChannel(), new StalledClient());
+        client.GoOn.Set();
+        var publisher = NewPublisher(channel, client);
+        Send(publisher, "under way");
+        publisher.End();
+        Send(publisher, "later");
+        channel.First.SetResult(PublishResult.NotHere);
+        await client.Reached.Task.WaitAsync(Timeout, TestContext.Current.CancellationToken);
+        Assert.False(channel.SecondCalled.Task.IsCompleted);
+    }
+
+    [Fact]
     public void CallThatFailsAtOnce_IsAnswered_AndSoAreThoseAfterIt()
     {
         var channel = new BrokenChannel();

@@ -3,6 +3,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Connections;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Records.Retries;
@@ -46,13 +47,43 @@ public sealed class HeldBackPublishesTests
     public void MessagesOfOneRound_AllWait_IfTheEarlierOnesAreStoredMeanwhile()
     {
         var notes = new RefusalNotes { Ticket = 0 };
-        notes.HoldBack([_around]);
+        notes.HoldBack([new RefusedPublish(Ticket: 0, default, _around, Hold("waits"))]);
         notes.BeginRun();
         notes.HoldBack([]);
         Assert.True(notes.IsHeldBack(_around));
         notes.BeginRun();
         Assert.False(notes.IsHeldBack(_around));
     }
+
+    [Fact]
+    public async Task MessagesOfALostStream_KeepTheirOrder_IfTheSuccessorAppearsWhileTheyAreLookedAt()
+    {
+        var lost = new LostStream(successor: _around);
+        string[] subjects = ["first", "second", "third"];
+        AddWithPauses(lost, PublishRefusal.TooManyMessages, subjects);
+        Assert.Equal(subjects, await _around.RunAsync());
+    }
+
+    [Fact]
+    public async Task SuccessorHasItsTimeAnew_IfTheStreamHadGotItsSubjectBack()
+    {
+        AddWithPauses(new LostStream(successor: _around) { GetsSubjectBack = true }, PublishRefusal.TooManyMessages, "waits");
+        Assert.Equal(["waits"], await _around.RunAsync());
+    }
+
+    [Fact]
+    public async Task MessageThatHasMerelyMetTheDeletion_WaitsForNoSuccessor()
+    {
+        AddWithPauses(new LostStream(successor: _around), PublishRefusal.ChannelEnded, "passes");
+        Assert.Empty(await _around.RunAsync());
+    }
+
+    /// <summary>Real pauses let the tries for one stream pass those for another. The test's clock still says how long a message has waited.</summary>
+    private void AddWithPauses(LostStream lost, PublishRefusal reason, params string[] subjects) =>
+        new HeldBackPublishes(_around, new RefusalNotes(), new RealPauses(_around.Time)).Add(
+            [new AckPacket(PacketKind.PubAck, LastId)],
+            [.. subjects.Select(one => new RefusedPublish(Ticket: 0, new(Place: 0, reason), lost, Hold(one)))],
+            since: null);
 
     /// <summary>Adds a round whose last message has an acknowledgement.</summary>
     private void Add(PublishRefusal reason, ushort id, params string[] subjects) => _held.Add(
@@ -61,6 +92,49 @@ public sealed class HeldBackPublishesTests
         new HeldSince(End: 0, DateTimeOffset.UnixEpoch));
 
     private static HeldRecord Hold(string subject) => NewRecord.Of(Encoding.ASCII.GetBytes(subject), replyTo: [], messageId: [], headers: [], []).Hold();
+
+    /// <summary>A deleted stream whose successor is there from the second look on.</summary>
+    private sealed class LostStream(Surroundings successor) : IPublishTarget, ISubjectCapture
+    {
+        private int _looks;
+        private bool _isBack;
+
+        /// <summary>Whether it first has its subject again for a minute, and is full then.</summary>
+        public bool GetsSubjectBack { get; init; }
+
+        public ISubjectCapture Capture => this;
+
+        public bool Captures(ReadOnlySpan<byte> subject) => _isBack;
+
+        public RefusedPublish? Redirect(RefusedPublish waiting, IPublisher publisher)
+        {
+            _isBack = ++_looks == 1 && GetsSubjectBack;
+            return _looks <= (GetsSubjectBack ? 2 : 1) ? waiting : waiting with { Channel = successor };
+        }
+
+        public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+        {
+            successor.Time.Advance(TimeSpan.FromMinutes(1));
+            _isBack = false;
+            sender.Refusals!.Add(new(sender.Refusals.Ticket, new(Place: 0, PublishRefusal.TooManyMessages), this, message.Hold()));
+            sender.OnPublishesCompleted(1);
+            return true;
+        }
+
+        public void SendSoon()
+        {
+            // Each message is answered as it is added.
+        }
+
+        public Task<bool> HasLeaderAsync() => Task.FromResult(true);
+    }
+
+    private sealed class RealPauses(TimeProvider clock) : TimeProvider
+    {
+        public override long TimestampFrequency => clock.TimestampFrequency;
+
+        public override long GetTimestamp() => clock.GetTimestamp();
+    }
 
     /// <summary>The connection and the stream.</summary>
     private sealed class Surroundings : IHeldPublisher, IPublishTarget
@@ -115,6 +189,8 @@ public sealed class HeldBackPublishesTests
             await _begun.Task;
             return IsCleared(Encoding.ASCII.GetString(refused.Message!.Message.Subject), _minute) ? null : refused.Message;
         }
+
+        public RefusedPublish? Redirect(RefusedPublish waiting) => waiting.Channel!.Capture!.Redirect(waiting, publisher: null!);
 
         public void OnStored(RefusedPublish refused, HeldSince since)
         {

@@ -1,0 +1,69 @@
+using System.Buffers.Text;
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
+using Bayou.Records.Retries;
+
+namespace Bayou.Gateway.JetStream.SuperClusters;
+
+/// <summary>The inbox of an account for the acks from other clusters, on behalf of publishers whose protocol has no inbox. Any thread.</summary>
+internal sealed class FarAcks : IInternalSubscriber
+{
+    private const string Prefix = "$PUBACK.";
+
+    private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
+
+    private readonly AwaitedReplies<long, PublishVerdict?> _waiting = new();
+    private readonly string _inbox = $"{Prefix}{Chance.SecretHex(16)}.";
+    private readonly TimeProvider _time;
+    private long _count;
+
+    public FarAcks(SubjectRouter router, TimeProvider time)
+    {
+        _time = time;
+        router.Subscribe(Encoding.ASCII.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
+    }
+
+    /// <summary>Whether a reply subject is of such an inbox. Its publisher waits for room, so it must be told if there can never be enough.</summary>
+    public static bool IsInbox(ReadOnlySpan<byte> replyTo) => replyTo.StartsWith(PrefixBytes);
+
+    /// <summary>Sends a message before it returns. The result is null if it is stored.</summary>
+    /// <param name="trySend">Sends it with this reply subject; false if it has not left.</param>
+    public async Task<PublishVerdict?> AskAsync(Func<byte[], bool> trySend)
+    {
+        var number = Interlocked.Increment(ref _count);
+        using var awaited = _waiting.Expect(number);
+        if (!trySend(Encoding.ASCII.GetBytes(FormattableString.Invariant($"{_inbox}{number}"))))
+        {
+            return new(Place: 0, PublishRefusal.LeadershipLost);
+        }
+
+        try
+        {
+            return await awaited.Reply.WaitAsync(PublishBacklog.Timeout, _time);
+        }
+        catch (TimeoutException)
+        {
+            return new(Place: 0, PublishRefusal.LeadershipLost) { IsInDoubt = true };
+        }
+    }
+
+    public void OnMessage(in PublishedMessage message)
+    {
+        if (Utf8Parser.TryParse(message.Subject[_inbox.Length..], out long number, out _))
+        {
+            // The home says "no responders" if it has lost the stream.
+            _waiting.Answer(number, HeaderBlock.HasStatus(message.Headers) ? new(Place: 0, PublishRefusal.ChannelEnded) : PubAck.VerdictOf(message.Payload));
+        }
+    }
+
+    public void OnReadCompleted(IPublisher publisher)
+    {
+        // Nothing to flush: each ack is handed over on arrival.
+    }
+}

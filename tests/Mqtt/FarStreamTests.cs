@@ -1,0 +1,142 @@
+using System.Text;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using NATS.Client.JetStream;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A device in the east, whose messages a stream in the west captures.</summary>
+[Trait("Stage", "extended")]
+public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixture<FarStreamTests.Servers>
+{
+    private readonly string _name = UniqueName.Next("name");
+
+    private INatsJSContext Streams => servers.Nats.CreateJetStreamContext();
+
+    [Theory, InlineData(4, 1), InlineData(5, 2)]
+    public async Task A_message_waits_for_room_there(int version, int qos)
+    {
+        var stream = await CreateAsync("west", new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(servers.Port, Hello.Lasting(version));
+        await device.PublishAsync(_name, "fills it");
+        await UntilRefusedAsync("west", () => device.SendAsync(device.EncodePublish(_name, "waits", qos, id: 1)));
+        await stream.UpdateAsync(stream.Info.Config with { MaxMsgs = -1 });
+        Assert.Equal(0, await device.ExpectAckAsync(qos == 1 ? PubAck : PubRec, 1));
+        Assert.Equal(["fills it", "waits"], await ReadAsync());
+    }
+
+    [Theory, InlineData(1000, -1), InlineData(-1, 1000)]
+    public async Task One_that_can_never_pass_gets_its_reason(int maxMessageBytes, int maxBytes)
+    {
+        await CreateAsync("west", new() { MaxMsgSize = maxMessageBytes, MaxBytes = maxBytes });
+        using var device = await ConnectAsync(servers.Port, 5);
+        Assert.Equal((0x83, 0), (await device.PublishAsync(_name, new string('x', 2000)), await device.PublishAsync(_name, "fits")));
+        Assert.Equal(["fits"], await ReadAsync());
+    }
+
+    [Fact]
+    public async Task One_for_a_region_that_is_away_waits_for_it()
+    {
+        await CreateAsync("west", new());
+        using var device = await ConnectAsync(servers.Port, 5);
+        await servers.Regions["west", 0].StopAsync();
+        await servers.Regions["east", 0].WaitForPageAsync("/gatewayz", static page => !Regions.OutboundOf(page).Any());
+        await device.SendAsync(device.EncodePublish(_name, "waits", 1, id: 1));
+        servers.Regions["west", 0] = await servers.Regions["west", 0].StartAgainAsync();
+        await servers.Regions.JoinedAsync();
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+        Assert.Equal(["waits"], await ReadAsync());
+    }
+
+    [Theory, InlineData("east", "west"), InlineData("west", "east")]
+    public async Task Waiting_messages_follow_their_subject_into_a_full_stream_of_the_other_region(string from, string to)
+    {
+        var first = await CreateAsync(from, new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(servers.Port, 5);
+        await device.PublishAsync(_name, "fills it");
+        await UntilRefusedAsync(from, () => device.SendAsync([.. device.EncodePublish(_name, "1", 1, id: 1), .. device.EncodePublish(_name, "2", 1, id: 2)]));
+        await first.DeleteAsync();
+
+        // A server counts no refusal of a message that it repeats itself.
+        Task CreateNextAsync() => CreateAsync(to, new() { MaxMsgs = 1 }).AsTask();
+        await (to == "west" ? UntilRefusedAsync(to, CreateNextAsync) : CreateNextAsync());
+        await Streams.UpdateStreamAsync(first.Info.Config with { MaxMsgs = -1, Placement = new() { Cluster = to } });
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2)));
+        Assert.Equal(["1", "2"], await ReadAsync());
+    }
+
+    [Theory, InlineData("east", "west"), InlineData("west", "east")]
+    public async Task A_full_stream_that_moves_under_traffic_loses_none(string from, string to)
+    {
+        var stream = await CreateAsync(from, new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(servers.Port, 5);
+        var count = 0;
+        await stream.UpdateAsync(stream.Info.Config with { Placement = new() { Cluster = to } });
+        var moved = servers.Regions[from, 0].WaitForLogAsync($"Stream {_name} has moved");
+        while ((!moved.IsCompleted && count < 500) || count < 2)
+        {
+            await device.SendAsync(device.EncodePublish(_name, $"{++count}", 1, count));
+            await Task.WhenAny(moved, Task.Delay(1, TestContext.Current.CancellationToken));
+        }
+
+        await moved;
+        await Streams.UpdateStreamAsync(stream.Info.Config with { MaxMsgs = -1, Placement = new() { Cluster = to } });
+        for (var id = 1; id <= count; id++)
+        {
+            Assert.Equal(0, await device.ExpectAckAsync(PubAck, id));
+        }
+
+        Assert.Equal(Enumerable.Range(1, count), (await ReadAsync()).Select(int.Parse).Order());
+    }
+
+    private ValueTask<INatsJSStream> CreateAsync(string region, StreamConfig limits) =>
+        Streams.CreateStreamAsync(limits with { Name = _name, Subjects = [_name], Discard = StreamConfigDiscard.New, Placement = new() { Cluster = region } });
+
+    private async Task UntilRefusedAsync(string region, Func<Task> cause)
+    {
+        var before = await CountAsync();
+        await cause();
+        await Eventually.HoldsAsync(async () => await CountAsync() > before);
+
+        Task<double> CountAsync() => servers.Regions[region, 0].ReadMetricAsync("bayou_gateway_publishes_refused_total");
+    }
+
+    private async Task<List<string>> ReadAsync()
+    {
+        var (stream, payloads) = (await Streams.GetStreamAsync(_name), new List<string>());
+        for (var sequence = 1UL; sequence <= stream.Info.State.LastSeq; sequence++)
+        {
+            payloads.Add(Encoding.UTF8.GetString((await stream.GetAsync(new StreamMsgGetRequest { Seq = sequence })).Message.Data.Span));
+        }
+
+        return payloads;
+    }
+
+    public sealed class Servers : IAsyncLifetime
+    {
+        public int Port { get; } = FreePort.Find();
+
+        public Regions Regions { get; private set; } = null!;
+
+        public NatsClient Nats { get; private set; } = null!;
+
+        public async ValueTask InitializeAsync()
+        {
+            const string Store = "jetstream { store_dir: store }\n";
+            Regions = await Regions.StartAsync(
+                new("east") { Settings = $"{Store}mqtt {{ listen: \"127.0.0.1:{Port}\" }}\nbayou {{ calls {{ timeout: 300s }} }}" },
+                new("west") { Settings = Store });
+            Nats = PatientNats.Open(Regions["east", 0].Port, login: "");
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Nats.DisposeAsync();
+            await Regions.DisposeAsync();
+        }
+    }
+}
